@@ -30,6 +30,16 @@ pub(super) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
             "`--level run` takes at most {MAX_SAMPLES} samples"
         )));
     }
+    if trace.as_os_str() != "-"
+        && !trace
+            .metadata()
+            .map_err(|error| Failed::read(trace.display(), &error))?
+            .is_file()
+    {
+        return Err(Failed::usage(
+            "each run reads the trace again, so it must be a regular file; to test a pipe, use `--trace -`",
+        ));
+    }
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let mut settings = Settings {
         executable: executable(args)?,

@@ -99,9 +99,9 @@ impl<R: Read> Read for Unpacked<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.0.read(buffer).map_err(|error| match error.kind() {
             ErrorKind::UnexpectedEof => io::Error::other("the gzip archive is cut off"),
-            ErrorKind::InvalidInput | ErrorKind::InvalidData => io::Error::other(format!(
-                "the gzip archive is damaged, so earlier records may be wrong too: {error}"
-            )),
+            ErrorKind::InvalidInput | ErrorKind::InvalidData => {
+                io::Error::other(format!("the gzip archive is damaged: {error}"))
+            }
             _ => error,
         })
     }

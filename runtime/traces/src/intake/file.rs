@@ -3,12 +3,14 @@
 use super::Source;
 use std::fs::File;
 use std::io::{self, Read};
+use std::time::SystemTime;
 
 pub struct SystemFile {
     /// Two descriptors, so that a damaged one cannot spoil both the peek and the read.
     files: [File; 2],
     /// The size of a regular file when it was opened, and otherwise 0.
     size: u64,
+    modified: Option<SystemTime>,
     #[cfg(target_os = "linux")]
     stream: Option<streams::Peeker>,
 }
@@ -18,6 +20,7 @@ impl SystemFile {
         let metadata = file.metadata()?;
         Ok(SystemFile {
             files: [file.try_clone()?, file],
+            modified: metadata.modified().ok(),
             size: if metadata.is_file() {
                 metadata.len()
             } else {
@@ -75,6 +78,13 @@ impl Source for SystemFile {
             self.files.reverse();
         }
         Some(peeked)
+    }
+
+    fn was_modified(&self) -> bool {
+        self.size > 0
+            && self.files[0]
+                .metadata()
+                .is_ok_and(|now| now.modified().ok() != self.modified)
     }
 }
 

@@ -1,7 +1,7 @@
 //! The way in: gives each of two parsers its own copy of a file.
 //!
 //! A checksum would leave the bytes unprotected until it is computed. So the kernel delivers them twice: once for a peek, which leaves
-//! them in the file or pipe, and once for a read. Nothing is compared here. A damaged copy, count or position reaches only one parser,
+//! them in the file or pipe, and once for a read. A damaged copy, count or position reaches only one parser,
 //! whose records then differ from the other's. Both get the same pieces and the same end, even if the file grows.
 
 mod file;
@@ -25,6 +25,11 @@ pub trait Source: Read {
     /// Gives the next bytes without consuming them. `None` if this source cannot do that.
     fn peek(&mut self, _buffer: &mut [u8]) -> Option<io::Result<usize>> {
         None
+    }
+
+    /// Whether somebody has written to the file since it was opened.
+    fn was_modified(&self) -> bool {
+        false
     }
 }
 
@@ -135,6 +140,11 @@ impl Intake {
             },
         };
         match (first.piece(counts[0]), second.piece(counts[1])) {
+            (Ok(read), Ok(peeked)) if self.source.was_modified() && read != peeked => {
+                self.end_both(&Err(io::Error::other(
+                    "the file was overwritten while it was read",
+                )));
+            }
             (Ok(read), Ok(peeked)) => {
                 first.push(read);
                 second.push(peeked);
@@ -220,6 +230,33 @@ mod tests {
     impl Source for Faulty {
         fn peek(&mut self, buffer: &mut [u8]) -> Option<io::Result<usize>> {
             Some(self.give(buffer, false))
+        }
+    }
+
+    struct Overwritten;
+
+    impl Read for Overwritten {
+        fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+            b"new".as_slice().read(buffer)
+        }
+    }
+
+    impl Source for Overwritten {
+        fn peek(&mut self, buffer: &mut [u8]) -> Option<io::Result<usize>> {
+            Some(b"old".as_slice().read(buffer))
+        }
+
+        fn was_modified(&self) -> bool {
+            true
+        }
+    }
+
+    #[test]
+    fn both_parsers_learn_that_the_file_was_overwritten() {
+        let open = shared(Rc::new(|_| Ok(Box::new(Overwritten))));
+        for _ in 0..2 {
+            let read = open(Path::new("trace")).and_then(|mut tap| tap.read(&mut [0; 8]));
+            assert!(read.is_err_and(|error| error.to_string().contains("overwritten")));
         }
     }
 

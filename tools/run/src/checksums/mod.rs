@@ -12,7 +12,7 @@ use pasc_console::exit::Code;
 use pasc_traces::{json, numbers};
 
 /// The name of the last key or column.
-const NAME: &str = "pasc_check";
+pub(crate) const NAME: &str = "pasc_check";
 const JSON_KEY: &[u8] = b"\"pasc_check\": \"";
 const EXIT: &str = "exit-";
 

@@ -79,7 +79,7 @@ fn conversion(line: &[u8]) -> &'static str {
         .iter()
         .any(|mark| line.starts_with(mark))
     {
-        "\n   = the file has got a byte order mark or another encoding; the checksums cover the exact bytes, so save it as plain UTF-8"
+        "\n   = the file has a byte order mark or another encoding; the checksums cover the exact bytes, so save it as plain UTF-8"
     } else if line.ends_with(b"\r\n") || line.ends_with(b"\r") {
         "\n   = its line endings were converted; the checksums cover the exact bytes, so convert them back to LF"
     } else {
@@ -158,8 +158,11 @@ impl Verifier {
             }
             _ if self.exit_code.is_some() => {
                 return Err(format!(
-                    "line {number} comes after the closing line; the output of each run needs its own file"
+                    "line {number} comes after the closing line; the file must hold only the stdout of one run"
                 ));
+            }
+            (_, Some(names)) if names.starts_with(BYTE_ORDER_MARK) => {
+                return Err(format!("line {number} is changed"));
             }
             (_, Some(names)) if number == 1 => {
                 self.is_csv = true;
@@ -173,10 +176,13 @@ impl Verifier {
                 return Err("line 1 is missing".to_owned());
             }
             _ if number == 1 => {
-                return Err("line 1 is changed, or the run had no `--checksums`".to_owned());
+                return Err(
+                    "line 1 has no check: the run had no `--checksums`, or the line is changed"
+                        .to_owned(),
+                );
             }
             _ if !line.ends_with(b"\n") => {
-                return Err(format!("line {number} is changed: it is cut off"));
+                return Err(format!("line {number} is cut off"));
             }
             _ => {
                 return Err(format!(
@@ -210,7 +216,7 @@ impl Verifier {
                 format!("line {number} is missing: line {found} is in its place")
             }
             _ if self.header.is_some() => {
-                format!("line {number} is changed, or the header in line 1")
+                format!("line {number} is changed, or else the header in line 1 is")
             }
             _ => format!("line {number} is changed"),
         })
@@ -223,6 +229,7 @@ impl Verifier {
             Some(code) => Err(format!(
                 "{lines}, complete and unchanged, but the run failed with exit code {code}"
             )),
+            None if self.lines == 0 => Err("line 1 is missing: the output is empty".to_owned()),
             None => Err(format!(
                 "line {} is missing: there is no closing line, so the run did not finish, or the output is cut off",
                 self.lines + 1

@@ -29,6 +29,12 @@ fn report_file(name: &str) -> Result<PathBuf, &'static str> {
 }
 
 impl CoverageArgs {
+    pub(crate) fn uses_stdout(&self) -> bool {
+        self.lcov
+            .as_ref()
+            .is_some_and(|path| path.as_os_str() == "-")
+    }
+
     pub fn is_wanted(&self) -> bool {
         self.coverage || self.lcov.is_some()
     }

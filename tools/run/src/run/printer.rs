@@ -1,6 +1,6 @@
 //! The last stage of a run: turns frames into the bytes of an output format. It depends only on those frames.
 
-use crate::checksums::Stamper;
+use crate::checksums::{NAME, Stamper};
 use clap::ValueEnum;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
@@ -74,6 +74,21 @@ impl Printer {
             columns: None,
             text: String::new(),
         };
+        let uses_name = |Whose { program, .. }: &Whose| {
+            program
+                .messages
+                .iter()
+                .flat_map(|message| program.types.fields(message.record))
+                .any(|field| field.name == NAME)
+        };
+        if printing.has_checksums
+            && printing.format != Format::Jsonl
+            && processes.iter().any(uses_name)
+        {
+            return Err(Failed::usage(format!(
+                "`--checksums` adds `{NAME}`, but a message already has a field of that name; rename it, or use `--output jsonl`"
+            )));
+        }
         for name in &printing.only {
             let found = processes.iter().map(|whose| {
                 Ok::<_, String>((&whose.program.types, find_message(whose.program, name)?))

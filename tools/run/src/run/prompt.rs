@@ -67,6 +67,10 @@ impl Source for Prompt {
         self.is_ready = true;
         self.file.peek(buffer)
     }
+
+    fn was_modified(&self) -> bool {
+        self.file.was_modified()
+    }
 }
 
 impl Read for Prompt {

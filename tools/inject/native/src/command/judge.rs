@@ -30,18 +30,22 @@ impl Outcome {
         (
             Outcome::Detected,
             "detected",
-            "exit code 4, after only right output",
+            "exit code 4; the output so far is right",
         ),
         (
             Outcome::Crashed,
             "crashed",
-            "a signal or a panic, after only right output",
+            "a signal or a panic; the output so far is right",
         ),
-        (Outcome::Hung, "hung", "no end, after only right output"),
+        (
+            Outcome::Hung,
+            "hung",
+            "timed out; the output so far is right",
+        ),
         (
             Outcome::OtherError,
             "other-error",
-            "another error, after only right output",
+            "another error; the output so far is right",
         ),
         (
             Outcome::WrongThenStopped,

@@ -102,6 +102,8 @@ impl RunArgs {
             )
         } else if self.checksums && self.mode.len() > 1 {
             Some("`--checksums` takes one `--mode`")
+        } else if self.checksums && self.coverage.uses_stdout() {
+            Some("`--checksums` cannot cover `--lcov -`; write the coverage to a file")
         } else if self.no_escape && !is_csv {
             Some("`--no-escape` needs `--output csv`")
         } else if self.durations.is_some() && !is_csv && self.output != Format::Bodies {
