@@ -62,7 +62,7 @@ def main() -> int:
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
         write_inputs(folder)
-        (folder / "till.pasc").write_bytes((ROOT / "tests/faults/till.pasc").read_bytes())
+        (folder / "till.pasc").write_bytes((ROOT / "tests/faults/run/till.pasc").read_bytes())
         for title, (trace, options) in WORKLOADS.items():
             print(f"== {title}", flush=True)
             command = [os.path.abspath(PASC), "inject", "till.pasc", "--trace", trace, "--level", "run", "--json", "-"]

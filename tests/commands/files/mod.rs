@@ -1,5 +1,6 @@
 //! Other systems' files, into a run and out of it.
 
+mod checksums;
 mod layouts;
 mod outputs;
 mod pipes;

@@ -1,0 +1,52 @@
+//! Bits that flip in `pasc run` outside the machine: aimed at its buffers and constants, and at random.
+#![cfg(target_os = "linux")]
+
+mod buffers;
+#[cfg(target_arch = "x86_64")]
+mod campaign;
+mod constants;
+
+use std::fs::File;
+use std::os::unix::fs::FileExt;
+use std::process::Child;
+use std::time::Duration;
+
+/// Waits until the process does nothing, because it waits for its input or for its reader.
+fn wait_until_blocked(child: &Child) {
+    let mut quiet = 0;
+    while quiet < 20 {
+        std::thread::sleep(Duration::from_millis(10));
+        let stat = std::fs::read_to_string(format!("/proc/{}/stat", child.id())).unwrap();
+        let state = stat.rsplit(") ").next().unwrap();
+        assert!(!state.starts_with('Z'), "the run has ended");
+        quiet = if state.starts_with('S') { quiet + 1 } else { 0 };
+    }
+}
+
+/// Flips the lowest bit of the last byte of one copy of `needle`, in memory with these rights. Returns false if there are not that many copies.
+fn flip(child: &Child, rights: &str, needle: &[u8], copy: usize) -> bool {
+    let process = format!("/proc/{}", child.id());
+    let memory = File::options()
+        .read(true)
+        .write(true)
+        .open(format!("{process}/mem"))
+        .unwrap();
+    let maps = std::fs::read_to_string(format!("{process}/maps")).unwrap();
+    let mut places = Vec::new();
+    for map in maps.lines().filter(|map| map.contains(rights)) {
+        let (start, end) = map.split(' ').next().unwrap().split_once('-').unwrap();
+        let [start, end] = [start, end].map(|digits| u64::from_str_radix(digits, 16).unwrap());
+        let mut bytes = vec![0; (end - start) as usize];
+        if memory.read_exact_at(&mut bytes, start).is_ok() {
+            places.extend(
+                memchr::memmem::find_iter(&bytes, needle)
+                    .map(|at| start + (at + needle.len() - 1) as u64),
+            );
+        }
+    }
+    let flipped = [needle.last().unwrap() ^ 1];
+    places
+        .get(copy)
+        .inspect(|place| memory.write_all_at(&flipped, **place).unwrap())
+        .is_some()
+}
