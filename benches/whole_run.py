@@ -19,7 +19,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 PASC = os.environ.get("PASC", str(ROOT / "target/release/pasc"))
-RECORDS = 800
+RECORDS = 400
 EVENTS = ["--as", "Pay", "--time-field", "time"]
 # Each with its file, and the options of `pasc run`.
 WORKLOADS = {

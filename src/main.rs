@@ -52,7 +52,13 @@ struct Cli {
 #[derive(Args)]
 struct Global {
     /// When to use colours in errors, warnings and summaries
-    #[arg(long, value_enum, default_value_t = Colour::Auto, global = true, value_name = "WHEN")]
+    #[arg(
+        long,
+        value_enum,
+        default_value = "auto",
+        global = true,
+        value_name = "WHEN"
+    )]
     #[arg(display_order = 1000)]
     color: Colour,
 }

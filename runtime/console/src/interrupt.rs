@@ -9,6 +9,8 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 static IS_DEFERRED: AtomicBool = AtomicBool::new(false);
 /// When the first signal arrived; 0 before that.
 static REQUESTED_MS: AtomicU64 = AtomicU64::new(0);
+/// A second copy, so that a flipped bit cannot pass for Ctrl-C.
+static IS_REQUESTED: AtomicBool = AtomicBool::new(false);
 
 /// While this exists, Ctrl-C only sets [`is_requested`]. Dropping it then ends the process.
 pub struct Deferred(());
@@ -34,7 +36,7 @@ impl Drop for Deferred {
 
 #[inline]
 pub fn is_requested() -> bool {
-    REQUESTED_MS.load(Ordering::SeqCst) != 0
+    REQUESTED_MS.load(Ordering::SeqCst) != 0 && IS_REQUESTED.load(Ordering::SeqCst)
 }
 
 /// Stdin without a buffer, which would hide bytes from [`wait_for`].
@@ -59,7 +61,7 @@ pub fn wait_for(file: &File) {
     reason = "the standard library has no signal handlers and no `poll`"
 )]
 mod unix {
-    use super::{File, IS_DEFERRED, Ordering, REQUESTED_MS, io};
+    use super::{File, IS_DEFERRED, IS_REQUESTED, Ordering, REQUESTED_MS, io};
     use signal_hook::consts::SIGINT;
     use signal_hook::low_level::{emulate_default_handler, register};
     use std::os::fd::AsRawFd;
@@ -75,6 +77,7 @@ mod unix {
         static CAUGHT: Once = Once::new();
         let start = Instant::now();
         let on_signal = move || {
+            IS_REQUESTED.store(true, Ordering::SeqCst);
             let now = start.elapsed().as_millis() as u64 + 1;
             let earlier = REQUESTED_MS.compare_exchange(0, now, Ordering::SeqCst, Ordering::SeqCst);
             if !IS_DEFERRED.load(Ordering::SeqCst)

@@ -10,7 +10,7 @@ use system::Device;
 pub(crate) const BUFFER_BYTES: usize = 1 << 16;
 
 pub(crate) struct Outlet {
-    lock: StdoutLock<'static>,
+    lock: Option<StdoutLock<'static>>,
     buffers: [Buffer; 2],
 }
 
@@ -58,9 +58,9 @@ impl Buffer {
 }
 
 impl Outlet {
-    pub(crate) fn new() -> Outlet {
+    pub(crate) fn new(lock: Option<StdoutLock<'static>>) -> Outlet {
         Outlet {
-            lock: io::stdout().lock(),
+            lock,
             buffers: Default::default(),
         }
     }
@@ -75,7 +75,7 @@ impl Outlet {
 
     /// Fails with [`ErrorKind::InvalidData`] if memory is damaged, and then never writes again.
     pub(crate) fn flush(&mut self) -> io::Result<()> {
-        self.lock.flush()?;
+        self.lock.iter_mut().try_for_each(Write::flush)?;
         self.compare(Buffer::waiting)?;
         let mut device = None;
         for side in 0..2 {

@@ -26,7 +26,16 @@ impl Standard {
     #[allow(clippy::new_without_default, reason = "it takes a lock")]
     pub fn new() -> Standard {
         Standard {
-            out: Outlet::new(),
+            out: Outlet::new(Some(io::stdout().lock())),
+            closed: [false; 2],
+        }
+    }
+
+    /// Locking creates the standard library's buffer, and a flipped bit in its length would print garbage. This does without it.
+    #[doc(hidden)]
+    pub fn unlocked() -> Standard {
+        Standard {
+            out: Outlet::new(None),
             closed: [false; 2],
         }
     }

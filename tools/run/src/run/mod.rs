@@ -21,6 +21,7 @@ pub(crate) use settings::{Job, Plan};
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
 #[doc(hidden)]
 pub use snapshot::Snapshots;
+pub(crate) use world::confirm_success;
 
 use crate::process::{Process, Subject, resume};
 use pasc_compare::{Builds, Comparison, Verdict};
@@ -87,7 +88,7 @@ pub(crate) fn run_from(
     snapshots: &Snapshots,
 ) -> Result<Code, Failed> {
     let [plan, _] = plans;
-    let out = prompt::Shared::new(Standard::new().into());
+    let out = prompt::Shared::new(Standard::unlocked().into());
     let sides = open_sides(plans, &out)?;
     let mut comparisons = Vec::new();
     for (subject, builds) in plan.subjects.iter().zip(builds) {

@@ -45,6 +45,7 @@ Examples:
   Flip bit 5 of the variable `total` just before the program handles the fourth input:
     pasc run bank.pasc --trace trace.jsonl --flip 4:state.total:5";
 
+// Defaults are literals, because `default_value_t` keeps its text in a variable that both sides of a run would share.
 #[derive(Args, PartialEq)]
 #[command(after_help = RUN_EXAMPLES)]
 pub struct RunArgs {
@@ -95,7 +96,7 @@ pub struct RunArgs {
     #[arg(long, value_enum, value_name = "FORMAT", num_args = 0..=1, require_equals = true, default_missing_value = "text")]
     stats: Option<StatsForm>,
     /// Format for printing the messages that the program sends
-    #[arg(long, value_enum, default_value_t = Format::Jsonl, value_name = "FORMAT")]
+    #[arg(long, value_enum, default_value = "jsonl", value_name = "FORMAT")]
     output: Format,
     /// End each line with a running checksum, and add a closing line, so that `pasc verify` can check the output
     #[arg(long, conflicts_with = "expect")]
@@ -119,10 +120,10 @@ pub struct RunArgs {
     #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
     own: Option<String>,
     /// Seed for the program's random numbers
-    #[arg(long, default_value_t = 0, value_name = "NUMBER", help_heading = PROGRAM)]
+    #[arg(long, default_value = "0", value_name = "NUMBER", help_heading = PROGRAM)]
     seed: u64,
     /// Pretend that the process has lost its state and restarted this many times; its messages contain this number
-    #[arg(long, default_value_t = 0, value_name = "COUNT", help_heading = PROGRAM)]
+    #[arg(long, default_value = "0", value_name = "COUNT", help_heading = PROGRAM)]
     incarnation: u64,
     /// Set a limit of the virtual machine, such as `outputs=100`
     ///
@@ -208,7 +209,10 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
     if ended.is_err() {
         code_check::check()?;
     }
-    match (ended, recorded::forgotten(args)) {
+    match (
+        crate::run::confirm_success(ended),
+        recorded::forgotten(args),
+    ) {
         (Err(failed), Some(advice)) if failed.code == Code::Io => {
             Err(Failed::io(format!("{}\n   = {advice}", failed.text)))
         }

@@ -22,17 +22,20 @@ pub(super) fn both<'a>(
     review: &Review,
 ) -> Result<[Plan<'a>; 2], Failed> {
     let [args, _] = both;
-    let [files, _] = twice("an argument", |side| files(both[side]))?;
+    let files = twice("an argument", |side| files(both[side]))?;
     twice("a limit", |side| limits(&both[side].limit))?;
     let load = if args.coverage.is_wanted() {
         load::with_coverage
     } else {
         load::runnable
     };
-    let programs = files
+    let programs = files[0]
         .iter()
         .map(|(_, file)| load(file, args.optimise.build()));
-    let programs = programs.collect::<Result<Vec<_>, _>>()?;
+    let programs = programs.collect::<Result<Vec<_>, _>>();
+    // A damaged name could have led to another file.
+    twice("an argument", |side| Ok::<_, Damaged>(&files[side]))?;
+    let programs = programs?;
     let hash_key = [0, 1].map(|half| RandomState::new().hash_one(half));
     let mut plans = Vec::new();
     twice("an argument", |side| {

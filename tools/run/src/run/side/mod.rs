@@ -88,6 +88,8 @@ pub(super) struct Side<'a> {
     pub(super) counts: Counts,
     phase: Phase,
     has_started: bool,
+    /// Whether this side has met a reason to break the run off.
+    pub(super) has_failed: bool,
     /// The record that waits while the processes start, or while earlier timers fire.
     held: Option<(usize, Record)>,
     /// Messages between processes, each after its receiver.
@@ -122,6 +124,7 @@ impl<'a> Side<'a> {
             counts: Counts::default(),
             phase: Phase::Reading,
             has_started: false,
+            has_failed: false,
             held: None,
             queue: VecDeque::new(),
             older_timers: None,

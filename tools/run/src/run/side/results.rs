@@ -93,6 +93,7 @@ impl Side<'_> {
     /// After a trap, the process of the last input loses all further ones.
     pub(in crate::run) fn stop_process(&mut self) {
         self.is_waiting = false;
+        self.has_failed = true;
         self.members[self.input.process].has_stopped = true;
     }
 }

@@ -104,7 +104,10 @@ impl Side<'_> {
                 self.counts.malformed += 1;
                 Action::Warn(text)
             }
-            problem => Action::Stop(problem),
+            problem => {
+                self.has_failed = true;
+                Action::Stop(problem)
+            }
         }
     }
 

@@ -12,6 +12,8 @@
 
 mod report;
 
+pub(crate) use report::confirm_success;
+
 use super::code_check;
 use super::prompt::Shared;
 use super::side::{Action, Side};
@@ -52,6 +54,7 @@ fn agreed<'a, T: PartialEq>(
     name: &'static str,
     mut step: impl FnMut(&mut Side<'a>) -> Result<T, Failed>,
 ) -> Result<T, Failed> {
+    let mut step = |side: &mut Side<'a>| step(side).inspect_err(|_| side.has_failed = true);
     match sides {
         [only] => step(only),
         _ => twice(name, |side| step(&mut sides[side])).map(|[first, _]| first),
@@ -353,10 +356,13 @@ impl<'a> World<'a> {
         match violation {
             Err(failure) => self.stop_process(&failure),
             Ok(None) => Ok(()),
-            Ok(Some(text)) => Err(Failed::new(
-                self.code.max(Code::Found),
-                format!("{}: after this message {text}", side.place()),
-            )),
+            Ok(Some(text)) => {
+                let text = format!("{}: after this message {text}", side.place());
+                self.sides
+                    .iter_mut()
+                    .for_each(|side| side.has_failed = true);
+                Err(Failed::new(self.code.max(Code::Found), text))
+            }
         }
     }
 }

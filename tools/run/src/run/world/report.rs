@@ -5,20 +5,41 @@ use crate::run::settings::StatsForm;
 use crate::run::side::Side;
 use crate::run::{code_check, stats};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::interrupt;
 use pasc_console::report::{clear_progress, say};
 use pasc_host::guard::Damaged;
 use pasc_traces::Remarks;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// If the reader takes longer than this for the last lines, the machine code is checked once more.
 const SLOW_FLUSH: Duration = Duration::from_millis(10);
 
+/// Whether the last run has reached its end. This reaches the exit on another path than the exit code does.
+static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
+
+/// Keeps a flipped bit from ending the command early with exit code 0.
+pub(crate) fn confirm_success(ended: Result<Code, Failed>) -> Result<Code, Failed> {
+    match ended {
+        Ok(Code::Done)
+        | Err(Failed {
+            code: Code::Done, ..
+        }) if !HAS_SUCCEEDED.load(Ordering::SeqCst) => Err(Damaged("the exit code").into()),
+        ended => ended,
+    }
+}
+
 impl World<'_> {
     /// Prints the final states, failures and counts. Returns the highest exit code.
     pub(in crate::run) fn finish(mut self, ended: Result<(), Failed>, shows_counts: bool) -> Code {
         clear_progress();
-        let mut failures = Vec::from_iter(ended.and_then(|()| self.check_end()).err());
-        if !failures.iter().any(|failed| self.is_real_damage(failed)) {
+        let mut failures = Vec::from_iter(ended.err());
+        let is_believed = if failures.is_empty() {
+            self.has_ended()
+        } else {
+            self.has_reason_to_fail()
+        };
+        if is_believed && !failures.iter().any(|failed| self.is_real_damage(failed)) {
             failures.extend(self.print_totals().err());
         }
         failures.extend(self.flush_if_code_is_intact().err());
@@ -27,7 +48,8 @@ impl World<'_> {
             .iter()
             .any(|member| member.has_stopped);
         if let Some(snapshot) = self.snapshot.take() {
-            let is_cut_off = !failures.is_empty() || has_stopped && snapshot.may_accept();
+            let is_cut_off =
+                !is_believed || !failures.is_empty() || has_stopped && snapshot.may_accept();
             match snapshot.finish(is_cut_off) {
                 // The runtime errors are now expected.
                 Ok(true) => self.code = Code::Done,
@@ -43,8 +65,14 @@ impl World<'_> {
                     .err(),
             );
         }
-        if failures.is_empty() && !has_stopped {
+        if failures.is_empty() && !has_stopped && self.has_ended() {
             failures.extend(self.close().err());
+        } else if (!is_believed || !self.has_reason_to_fail())
+            && !failures
+                .iter()
+                .any(|failed| matches!(failed.code, Code::Trap | Code::Io))
+        {
+            failures.push(Damaged("the end of the run").into());
         }
         // Each write to a full disk fails in the same way.
         failures.dedup();
@@ -56,18 +84,23 @@ impl World<'_> {
         if failures.iter().any(|failed| self.is_real_damage(failed)) {
             code = Code::Trap;
         }
+        HAS_SUCCEEDED.store(failures.is_empty() && self.has_ended(), Ordering::SeqCst);
         if !self.is_closed() && (shows_counts || code != Code::Done) {
             self.show_notes(shows_counts);
         }
         code
     }
 
-    fn check_end(&self) -> Result<(), Failed> {
-        if self.sides.iter().all(Side::has_ended) || self.is_closed() {
-            Ok(())
-        } else {
-            Err(Damaged("the end of the inputs").into())
-        }
+    fn has_ended(&self) -> bool {
+        self.sides.iter().all(Side::has_ended) || self.is_closed()
+    }
+
+    /// A flipped bit can make up a failure, with any exit code. Options for testing can end a run without the sides.
+    fn has_reason_to_fail(&self) -> bool {
+        let is_tested = self.sides[0].plan.settings.expect.is_some()
+            || !self.comparisons.is_empty()
+            || !self.sides[0].plan.settings.flips.is_empty();
+        self.sides.iter().all(|side| side.has_failed) || interrupt::is_requested() || is_tested
     }
 
     fn print_totals(&mut self) -> Result<(), Failed> {
