@@ -14,6 +14,8 @@ use std::ops::Range;
 const LOADED: u64 = 0b11 << 62;
 const SHARED: u64 = 1 << 61;
 
+const C_LIBRARY: [&str; 2] = ["/libc.so", "/ld-linux"];
+
 /// The read-only pages of the files that had code at the start.
 pub struct Pages {
     memory: File,
@@ -30,8 +32,8 @@ struct Mapping {
     offset: u64,
     addresses: Range<u64>,
     is_executable: bool,
-    /// Whether it is of the file that holds this code. Any other library could be unloaded during a check.
-    is_own: bool,
+    /// Whether it is of the file that holds this code, or of the C library. Any other library could be unloaded during a check.
+    stays_mapped: bool,
     /// One for each page.
     checksums: Vec<Option<u32>>,
 }
@@ -56,7 +58,8 @@ impl Pages {
             offset: *offset,
             addresses: addresses.clone(),
             is_executable: *mode == "r-xp",
-            is_own: code_of(*path).any(|(.., addresses)| addresses.contains(&here)),
+            stays_mapped: code_of(*path).any(|(.., addresses)| addresses.contains(&here))
+                || C_LIBRARY.iter().any(|name| path.contains(name)),
             checksums: vec![None; (addresses.end - addresses.start) as usize / page_bytes],
         });
         Ok(Pages {
@@ -144,7 +147,7 @@ impl Mapping {
     )]
     fn checksum(&self, memory: &File, start: u64, buffer: &mut [u8]) -> io::Result<u32> {
         let address = self.addresses.start + start;
-        if self.is_own {
+        if self.stays_mapped {
             let page = std::ptr::with_exposed_provenance(address as usize);
             // SAFETY: the page is read-only, and stays mapped while this code runs. The buffer has the size of one page.
             return Ok(crc32fast::hash(unsafe {

@@ -12,6 +12,8 @@ const MAX_DIGITS: i64 = 800;
 const MAX_MAGNITUDE: i64 = 330;
 /// Parsers stop counting an exponent at about this size. It takes as many zeros to bring such a number back into range.
 const MAX_EXPONENT: i64 = 1 << 16;
+/// This many digits always fit into a word.
+const WORD_DIGITS: i64 = 19;
 const FRACTION_BITS: u32 = 52;
 
 pub(super) fn is_nearest(text: &str, number: f64) -> bool {
@@ -51,10 +53,11 @@ impl Decimal {
             has_more: false,
         };
         let mut is_after_point = false;
+        let mut first_word = 0;
         for (index, &byte) in text.iter().enumerate() {
             match byte {
                 b'0'..=b'9' => {
-                    decimal.push(byte - b'0');
+                    decimal.push(byte - b'0', &mut first_word);
                     decimal.exponent -= i64::from(is_after_point);
                 }
                 b'.' if !is_after_point => is_after_point = true,
@@ -68,10 +71,16 @@ impl Decimal {
         Some(decimal)
     }
 
-    fn push(&mut self, digit: u8) {
-        if self.count < MAX_DIGITS {
+    /// `first_word` keeps the first digits in a register.
+    #[inline]
+    fn push(&mut self, digit: u8, first_word: &mut u64) {
+        if self.count < WORD_DIGITS {
+            *first_word = *first_word * 10 + u64::from(digit);
+            self.digits.0[0] = *first_word;
+            self.count += i64::from(*first_word > 0);
+        } else if self.count < MAX_DIGITS {
             self.digits.multiply_and_add(10, digit.into());
-            self.count += i64::from(self.count > 0 || digit > 0);
+            self.count += 1;
         } else {
             self.exponent += 1;
             self.has_more |= digit > 0;
@@ -90,6 +99,12 @@ impl Decimal {
         let mantissa = bits - ((biased - 1) << FRACTION_BITS);
         // The midpoint is `2 * mantissa + 1` times two to the power of `biased - 1076`.
         let twos = self.exponent - (biased.cast_signed() - 1076);
+        // Most numbers have few digits and places, so that 128 bits are enough.
+        if let ([digits], -27..=0, 0..64) = (&self.digits.0[..], self.exponent, twos) {
+            let fives = 5_u64.pow(self.exponent.unsigned_abs() as u32);
+            return (u128::from(*digits) << twos)
+                .cmp(&(u128::from(2 * mantissa + 1) * u128::from(fives)));
+        }
         let own = self.digits.clone().scaled(twos, self.exponent);
         let midpoint = Natural(smallvec![2 * mantissa + 1]).scaled(-twos, -self.exponent);
         own.compare(&midpoint).then(self.has_more.cmp(&false))
