@@ -32,7 +32,7 @@ WORKLOADS = {
 
 def write_inputs(folder: Path) -> None:
     draw = random.Random(1)
-    start = datetime.datetime(2030, 1, 28, tzinfo=datetime.timezone.utc)
+    start = datetime.datetime(2030, 1, 28, tzinfo=datetime.UTC)
     events, lines = [], []
     for number in range(RECORDS):
         time = (start + datetime.timedelta(minutes=11 * number)).isoformat()

@@ -178,7 +178,17 @@ fn main() -> ExitCode {
             matches,
         )) => {
             report::choose_colours((color != Colour::Auto).then_some(color == Colour::Always));
-            cli::files::protect(&matches).and_then(|()| dispatch(&command))
+            let ended = cli::files::protect(&matches).and_then(|()| dispatch(&command));
+            match ended {
+                // A run that succeeds ends the process itself, so a flipped bit has made this up.
+                Ok(Code::Done)
+                | Err(Failed {
+                    code: Code::Done, ..
+                }) if matches.subcommand_name() == Some("run") => {
+                    Err(Damaged("the exit code").into())
+                }
+                ended => ended,
+            }
         }
         Err(_) if parse().is_ok() => Err(DAMAGED.into()),
         Err(error) if error.use_stderr() => refuse(&error),

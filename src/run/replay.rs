@@ -6,8 +6,9 @@ use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState};
 use pasc_run::process::Subject;
 use pasc_vm::record::contents::Contents;
 
+/// Exits as soon as the run has ended. The return addresses on the stack are old by then, and a damaged one could start the run again.
 pub(crate) fn run(args: [&RunArgs; 2]) -> Result<Code, Failed> {
-    pasc_run::cli::run::run(args, &Node)
+    std::process::exit(pasc_run::cli::run::run(args, &Node)? as i32)
 }
 
 pub(super) struct Node;

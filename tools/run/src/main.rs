@@ -2,13 +2,12 @@
 
 use clap::builder::styling::Styles;
 use clap::{Arg, Parser};
-use pasc_console::exit::{self, Failed};
+use pasc_console::exit::{self, Code, Failed};
 use pasc_console::report;
 use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState, run};
 use pasc_run::process::Subject;
 use pasc_vm::record::contents::Contents;
 use std::path::Path;
-use std::process::ExitCode;
 
 /// Run a program on recorded messages, and print the messages that it sends
 ///
@@ -67,12 +66,16 @@ fn parse_arguments() -> Result<RunArgs, Failed> {
     Ok(Cli::parse_from(arguments).args)
 }
 
-fn main() -> ExitCode {
+fn main() {
     report::choose_colours(None);
     pasc_traces::inputs::track();
     pasc_traces::numbers::on_damage(exit::trap);
-    parse_arguments()
-        .and_then(|first| run([&first, &parse_arguments()?], &NoNode))
-        .unwrap_or_else(|failed| failed.report())
-        .into()
+    let code = match parse_arguments().and_then(|first| run([&first, &parse_arguments()?], &NoNode))
+    {
+        Ok(code) => code,
+        // A flipped bit can make up a failure with any code.
+        Err(failed) => failed.report().max(Code::Found),
+    };
+    // A damaged return address could start the run again.
+    std::process::exit(code as i32)
 }
