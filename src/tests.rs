@@ -5,7 +5,7 @@ use clap::{Command, CommandFactory};
 use std::collections::BTreeSet;
 
 /// These commands reach no cluster and no data directory, or only read them.
-const HARMLESS: &str = "build check completions demo disasm explain explore fmt inject listing lsp man model new profile run sim snapshot \
+const HARMLESS: &str = "build check completions demo disasm explain explore fmt inject listing lsp man model new profile run verify sim snapshot \
                         status test trace watch";
 
 /// Commands with all their options, or single options. Each has the reason why the simulator does without it.
