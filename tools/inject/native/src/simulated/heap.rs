@@ -19,8 +19,9 @@ use std::sync::atomic::{AtomicPtr, Ordering::Relaxed};
 const FIRST_ADDRESS: usize = 0x6800_0000_0000;
 /// No heap can grow beyond this, because the sandbox limits the whole process to that much.
 const HEAP_BYTES: usize = 1 << 32;
-/// The addresses that are set aside for each node.
-const SHARE_BYTES: usize = 4 * HEAP_BYTES;
+/// The addresses that are set aside for each node. A flipped bit in a pointer or an index moves an address by a power of two, times the
+/// size of an element. With this prime factor, no usual size gives the distance between two heaps.
+const SHARE_BYTES: usize = 19 * HEAP_BYTES;
 /// A heap grows by huge pages, where the system has them. Each fault needs a fork, whose cost depends on the number of pages.
 const HUGE_PAGE_BYTES: usize = 2 << 20;
 /// Any further nodes use the simulator's heap.
@@ -90,9 +91,8 @@ unsafe impl dlmalloc::Allocator for Region {
     }
 }
 
-/// One bit of the address is the parity of the node's number, so the starts of any two heaps differ in at least two bits.
 fn start_of(node: usize) -> usize {
-    FIRST_ADDRESS + node * SHARE_BYTES + node.count_ones() as usize % 2 * 2 * HEAP_BYTES
+    FIRST_ADDRESS + node * SHARE_BYTES
 }
 
 /// The heap of the node whose code is running. It is made at its first use.
@@ -228,7 +228,13 @@ mod tests {
             Vec::from_iter((0..MAX_NODES).map(|it| start_of(it)..start_of(it) + HEAP_BYTES));
         for own in &heaps {
             for bit in 0..usize::BITS {
-                for address in [own.start, own.end - 1].map(|it| it ^ 1 << bit) {
+                let moved = |address: usize| {
+                    [
+                        address.wrapping_add(1 << bit),
+                        address.wrapping_sub(1 << bit),
+                    ]
+                };
+                for address in [own.start, own.end - 1].into_iter().flat_map(moved) {
                     assert!(heaps.iter().all(|it| it == own || !it.contains(&address)));
                 }
             }
