@@ -1,4 +1,4 @@
-//! Embeds the pages that `pasc explain` shows, the programs and cluster files of the servers, and the commit.
+//! Embeds the programs and cluster files of the servers, and the commit.
 
 use std::error::Error;
 use std::fmt::Write;
@@ -10,11 +10,6 @@ const SERVERS: [&str; 3] = ["paxos", "simplekv", "zookeeper"];
 fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR")?);
     name_build(&root);
-    let errors = root.join("docs/errors");
-    println!("cargo::rerun-if-changed={}", errors.display());
-    let pages = files(&errors, &["md"])?.into_iter();
-    let pages = pages.map(|(name, path)| (name.replace(".md", ""), path));
-    write_table("PAGES", pages.filter(|(code, _)| code != "README"))?;
 
     let mut sources = Vec::new();
     for server in SERVERS {

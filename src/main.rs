@@ -18,11 +18,14 @@ mod tests;
 
 use clap::builder::styling::Styles;
 use clap::error::{ContextKind, ContextValue};
-use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
+use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::{output, report};
 use pasc_host::guard::Damaged;
+use pasc_run::cli::global::Global;
+use pasc_run::cli::outputs;
 use pasc_run::cli::run::RunArgs;
+use pasc_run::commands;
 use pasc_testing::listing::Extension;
 use std::process::ExitCode;
 
@@ -49,55 +52,22 @@ struct Cli {
     global: Global,
 }
 
-#[derive(Args)]
-struct Global {
-    /// When to use colours in errors, warnings and summaries
-    #[arg(
-        long,
-        value_enum,
-        default_value = "auto",
-        global = true,
-        value_name = "WHEN"
-    )]
-    #[arg(display_order = 1000)]
-    color: Colour,
-}
-
-/// When messages for people have colours.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
-enum Colour {
-    /// On a terminal, unless NO_COLOR is set or TERM is `dumb`
-    Auto,
-    /// Always
-    Always,
-    /// Never
-    Never,
-}
-
 /// In the order of the groups in `cli/help.rs`.
 #[derive(Subcommand)]
 enum Command {
-    /// Create a project with a program, tests, a trace and a listing
-    New(source::new::NewArgs),
-    /// Check programs for errors
+    New(commands::new::NewArgs),
     Check(source::check::CheckArgs),
-    /// Run a program on recorded messages, and print the messages that it sends
     Run(Box<RunArgs>),
-    /// Check that the output of `pasc run --checksums` is complete and unchanged
-    Verify(run::verify::VerifyArgs),
-    /// Explain an error or warning code, such as E0102
-    Explain(source::explain::ExplainArgs),
-    /// Format source files
-    Fmt(source::fmt::FmtArgs),
+    Verify(commands::verify::VerifyArgs),
+    Explain(commands::explain::ExplainArgs),
+    Fmt(commands::fmt::FmtArgs),
     /// Compile a program into a file that `pasc` can run without the source code
     Build(source::build::BuildArgs),
-    /// List the compiled instructions of a program
-    Disasm(source::disasm::DisasmArgs),
+    Disasm(commands::disasm::DisasmArgs),
     /// Run the language server for an editor, on stdin and stdout
     #[cfg(feature = "lsp")]
     Lsp(source::lsp::LspArgs),
-    /// Run the tests in your programs; with `--all`, also check their traces and listings
-    Test(run::test::TestArgs),
+    Test(commands::test::TestArgs),
     /// Generate inputs until an invariant breaks, and print them as a test
     Explore(run::explore::ExploreArgs),
     /// Generate, convert, check, compare and shrink traces
@@ -115,11 +85,10 @@ enum Command {
     /// Show which handlers and source lines take the most time
     #[cfg(feature = "inject")]
     Profile(run::profile::ProfileArgs),
-    /// Report programs whose compiled code no longer matches their saved listing
-    Listing(source::listing::ListingArgs),
+    Listing(commands::listing::ListingArgs),
     /// The earlier name of `pasc listing`; it names new listings NAME.pasc.snap
     #[command(hide = true)]
-    Snapshot(source::listing::ListingArgs),
+    Snapshot(commands::listing::ListingArgs),
     /// Serve a program over HTTP, or run a built-in server for ZooKeeper or Redis clients
     Serve(node::serve::ServeArgs),
     /// Show in your terminal what a flipped bit does to servers with and without protection
@@ -170,15 +139,9 @@ fn main() -> ExitCode {
         return pasc_inject_native::serve();
     }
     let ended = match parse() {
-        Ok((
-            Cli {
-                command,
-                global: Global { color },
-            },
-            matches,
-        )) => {
-            report::choose_colours((color != Colour::Auto).then_some(color == Colour::Always));
-            let ended = cli::files::protect(&matches).and_then(|()| dispatch(&command));
+        Ok((Cli { command, global }, matches)) => {
+            global.apply();
+            let ended = outputs::protect(&matches).and_then(|()| dispatch(&command));
             match ended {
                 // A run that succeeds ends the process itself, so a flipped bit has made this up.
                 Ok(Code::Done)
@@ -234,9 +197,9 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         #[cfg(feature = "demo")]
         Command::Demo(args) => demo::demo(args),
         Command::Serve(args) => node::serve::serve(args),
-        Command::New(args) => source::new::new(args),
+        Command::New(args) => commands::new::new(args),
         Command::Check(args) => source::check::check(args),
-        Command::Test(args) => run::test::test(args),
+        Command::Test(args) => commands::test::test(args, &run::replay::Node),
         Command::Explore(args) => run::explore::explore(args),
         Command::Run(args) => match parse() {
             Ok((
@@ -248,9 +211,9 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
             )) => run::replay::run([args, &again]),
             _ => Err(DAMAGED.into()),
         },
-        Command::Verify(args) => run::verify::verify(args),
-        Command::Explain(args) => source::explain::explain(args),
-        Command::Fmt(args) => source::fmt::fmt(args),
+        Command::Verify(args) => commands::verify::verify(args),
+        Command::Explain(args) => commands::explain::explain(args),
+        Command::Fmt(args) => commands::fmt::fmt(args),
         #[cfg(feature = "lsp")]
         Command::Lsp(_) => source::lsp::lsp(),
         Command::Build(args) => source::build::build(args),
@@ -278,9 +241,9 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         #[cfg(feature = "inject")]
         Command::Profile(args) => run::profile::profile(args),
         Command::Trace(command) => run::trace::trace(command),
-        Command::Listing(args) => source::listing::listing(args, Extension::Listing),
-        Command::Snapshot(args) => source::listing::listing(args, Extension::Snap),
-        Command::Disasm(args) => source::disasm::disasm(args),
+        Command::Listing(args) => commands::listing::listing(args, Extension::Listing),
+        Command::Snapshot(args) => commands::listing::listing(args, Extension::Snap),
+        Command::Disasm(args) => commands::disasm::disasm(args),
         Command::Completions(args) => manual::completions(args, Cli::command()),
         Command::Man(args) => manual::man(args, Cli::command()),
     }

@@ -1,6 +1,5 @@
 //! What the command lines of several subcommands share.
 
-pub(crate) mod files;
 pub(crate) mod help;
 #[cfg(feature = "inject")]
 pub(crate) mod inject;

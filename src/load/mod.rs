@@ -1,11 +1,10 @@
-//! Reads what users name on the command line: built-in files, folders of programs, and cluster files.
+//! Reads what users name on the command line: built-in files and cluster files.
 //! `pasc_run::load` reads a single program.
 
 pub(crate) mod builtin;
 mod cache;
 pub(crate) mod cluster;
 mod directory;
-pub(crate) mod folders;
 mod released;
 pub(crate) mod service;
 

@@ -4,6 +4,4 @@ pub(crate) mod explore;
 #[cfg(feature = "inject")]
 pub(crate) mod profile;
 pub(crate) mod replay;
-pub(crate) mod test;
 pub(crate) mod trace;
-pub(crate) mod verify;

@@ -5,13 +5,14 @@ use pasc_console::exit::{Code, Failed};
 use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState};
 use pasc_run::process::Subject;
 use pasc_vm::record::contents::Contents;
+use std::path::Path;
 
 /// Exits as soon as the run has ended. The return addresses on the stack are old by then, and a damaged one could start the run again.
 pub(crate) fn run(args: [&RunArgs; 2]) -> Result<Code, Failed> {
     std::process::exit(pasc_run::cli::run::run(args, &Node)? as i32)
 }
 
-pub(super) struct Node;
+pub(crate) struct Node;
 
 impl NodeSupport for Node {
     fn use_two_cores(&self) -> Result<(), Failed> {
@@ -34,5 +35,9 @@ impl NodeSupport for Node {
         }
         data::without_service(&mut subject.program, &state.schema);
         Ok(state)
+    }
+
+    fn check_cluster_file(&self, path: &Path) -> Result<(), Failed> {
+        crate::load::cluster::check(path)
     }
 }

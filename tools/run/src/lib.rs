@@ -1,4 +1,5 @@
-//! Runs programs without a network: on a trace, in their own tests, or again and again to shrink a failing trace.
+//! The everyday commands of pasc. They run programs without a network: on a trace, in their own tests, or again and again to shrink a
+//! failing trace.
 //!
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
 
@@ -6,6 +7,8 @@
 pub mod checksums;
 #[doc(hidden)]
 pub mod cli;
+#[doc(hidden)]
+pub mod commands;
 #[doc(hidden)]
 pub mod coverage;
 #[doc(hidden)]

@@ -37,6 +37,10 @@ impl NodeSupport for NoNode {
     fn read_state(&self, _: &SavedState, _: &mut Subject) -> Result<Contents, Failed> {
         Err(needs_pasc("--from"))
     }
+
+    fn check_cluster_file(&self, _: &Path) -> Result<(), Failed> {
+        Err(needs_pasc("check"))
+    }
 }
 
 fn needs_pasc(missing: &str) -> Failed {

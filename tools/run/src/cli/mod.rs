@@ -2,8 +2,10 @@
 
 pub mod coverage;
 pub mod files;
+pub mod global;
 pub mod mode;
 pub mod optimise;
+pub mod outputs;
 pub mod process;
 pub mod run;
 

@@ -46,6 +46,7 @@ Examples:
     pasc run bank.pasc --trace trace.jsonl --flip 4:state.total:5";
 
 // Defaults are literals, because `default_value_t` keeps its text in a variable that both sides of a run would share.
+/// Run a program on recorded messages, and print the messages that it sends
 #[derive(Args, PartialEq)]
 #[command(after_help = RUN_EXAMPLES)]
 pub struct RunArgs {
@@ -188,6 +189,9 @@ pub trait NodeSupport {
 
     /// Also gives the process the settings that belong to that state, unless the options name others.
     fn read_state(&self, saved: &SavedState, subject: &mut Subject) -> Result<Contents, Failed>;
+
+    /// Acts on `pasc check cluster.toml`.
+    fn check_cluster_file(&self, path: &Path) -> Result<(), Failed>;
 }
 
 /// Takes the results of parsing the command line twice, one for each side of the run.

@@ -6,15 +6,16 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use std::path::PathBuf;
 
+/// List the compiled instructions of a program
 #[derive(Args)]
-pub(crate) struct DisasmArgs {
+pub struct DisasmArgs {
     /// Program to show: a source file, or a file that `pasc build` wrote
     #[arg(value_name = "PROGRAM")]
     file: PathBuf,
 }
 
 /// Writes the listing of a program on the standard output.
-pub(crate) fn disasm(args: &DisasmArgs) -> Result<Code, Failed> {
+pub fn disasm(args: &DisasmArgs) -> Result<Code, Failed> {
     let program = load::program(&args.file)?;
     print(pasc_vm::disassemble::disassemble(&program))?;
     Ok(Code::Done)

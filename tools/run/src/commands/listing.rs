@@ -1,20 +1,21 @@
 //! `pasc listing`: whether the bytecode of programs is still what it was, in `NAME.pasc.listing` beside
 //! each of them.
 
-use crate::load::folders::Found;
+use crate::commands::folders::Found;
+use crate::folder::programs_among;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::replace_file;
 use pasc_console::report::{coloured, count, say};
 use pasc_console::review::{Change, Review};
-use pasc_run::folder::programs_among;
 use pasc_testing::difference::Style;
 use pasc_testing::listing::{self, Extension};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+/// Report programs whose compiled code no longer matches their saved listing
 #[derive(Args)]
-pub(crate) struct ListingArgs {
+pub struct ListingArgs {
     /// Program, or directory to search for programs
     #[arg(default_value = ".", value_name = "PATH")]
     folder: PathBuf,
@@ -37,7 +38,7 @@ struct Tally {
 }
 
 /// Compares or accepts.
-pub(crate) fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed> {
+pub fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed> {
     review_all(
         &args.folder,
         extension,
@@ -108,7 +109,7 @@ fn one(
     review: &Review,
     tally: &mut Tally,
 ) -> Result<(), Failed> {
-    let program = pasc_run::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
+    let program = crate::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
     let now = listing::text(&program);
     let kept = listing::find(path, extension);
     let shown = path.display();

@@ -1,13 +1,13 @@
 //! A compiled program with its tests, and the unoptimised build that they are compared with.
 
+use crate::cli::mode::ModeName;
 use crate::load;
+use crate::test::{FailedTest, compare, run_script};
 use pasc_compare::{Builds, Effort, Tally};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_lang::SourceFile;
 use pasc_lang::testing::{self, Extras, Script, Tested};
-use pasc_run::cli::mode::ModeName;
-use pasc_run::test::{FailedTest, compare, run_script};
 use pasc_vm::Program;
 use pasc_vm::extension::observer::{self, Values};
 use std::path::Path;

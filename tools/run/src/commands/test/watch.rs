@@ -4,10 +4,10 @@
 //! and works on every file system. The end of the standard input ends the watch, with the code of the
 //! last run; nothing is left half written, whenever the process is killed.
 
-use crate::load::folders::Found;
+use crate::commands::folders::Found;
+use crate::project;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
-use pasc_run::project;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{ErrorKind, Read};
 use std::path::{Path, PathBuf};

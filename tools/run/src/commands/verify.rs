@@ -15,9 +15,10 @@ Examples:
   Pass on only verified lines:
     pasc verify outputs.jsonl --print | jq .body";
 
+/// Check that the output of `pasc run --checksums` is complete and unchanged
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
-pub(crate) struct VerifyArgs {
+pub struct VerifyArgs {
     /// File with the output; it can be gzipped, and `-` reads stdin
     file: PathBuf,
     /// Print each line once it is verified, as a run without `--checksums` would print it
@@ -25,6 +26,6 @@ pub(crate) struct VerifyArgs {
     print: bool,
 }
 
-pub(crate) fn verify(args: &VerifyArgs) -> Result<Code, Failed> {
-    pasc_run::checksums::verify(&args.file, args.print)
+pub fn verify(args: &VerifyArgs) -> Result<Code, Failed> {
+    crate::checksums::verify(&args.file, args.print)
 }

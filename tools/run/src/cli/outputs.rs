@@ -21,7 +21,7 @@ const OUTPUTS: [&str; 10] = [
 ];
 
 /// Files that the command finds later, such as modules, are protected when it writes.
-pub(crate) fn protect(mut matches: &ArgMatches) -> Result<(), Failed> {
+pub fn protect(mut matches: &ArgMatches) -> Result<(), Failed> {
     inputs::track();
     while let Some((command, inner)) = matches.subcommand() {
         // `pasc trace convert` loses nothing, so it may replace its trace.

@@ -1,10 +1,10 @@
 //! How tests went: lines for people, JSON Lines, and the XML of JUnit that build servers read.
 
+use crate::test::FailedTest;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, Target};
 use pasc_console::report::{count, painted, say};
 use pasc_lang::SourceFile;
-use pasc_run::test::FailedTest;
 use serde_json::json;
 use std::fmt::Write;
 use std::path::Path;

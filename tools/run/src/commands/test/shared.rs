@@ -3,9 +3,9 @@
 
 use super::build::Build;
 use crate::load::{self, Loaded};
+use crate::project::is_test_file;
 use pasc_lang::SourceFile;
 use pasc_lang::testing::Joint;
-use pasc_run::project::is_test_file;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};

@@ -2,14 +2,13 @@
 //! A trace belongs to the nearest program.
 
 use super::traces::{self, EXPECTED, name};
-use crate::load::folders::Found;
-use crate::run::replay::Node;
-use crate::source::listing;
+use crate::cli::run::{NodeSupport, run_recorded};
+use crate::commands::folders::Found;
+use crate::commands::listing;
+use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, painted, quoted, say};
 use pasc_console::review::Review;
-use pasc_run::cli::run::run_recorded;
-use pasc_run::folder::canonical;
 use pasc_testing::listing::Extension;
 use std::path::{Path, PathBuf};
 
@@ -17,7 +16,11 @@ const GREEN: u8 = 32;
 const RED: u8 = 31;
 
 /// Checks a folder, or a program with the traces in and below its folder. Returns the files that have failed, each with its exit code.
-pub(super) fn check(path: &Path, review: &Review) -> Result<Vec<(PathBuf, Code)>, Failed> {
+pub(super) fn check(
+    path: &Path,
+    node: &dyn NodeSupport,
+    review: &Review,
+) -> Result<Vec<(PathBuf, Code)>, Failed> {
     let folder = match path.is_dir() {
         true => path,
         false => path
@@ -32,7 +35,7 @@ pub(super) fn check(path: &Path, review: &Review) -> Result<Vec<(PathBuf, Code)>
     for (trace, expected) in &traces {
         let ran = match program_of(trace, &programs) {
             Ok(program) if is_wanted(program) => {
-                run_recorded([program, trace, expected], &Node, review)
+                run_recorded([program, trace, expected], node, review)
                     .map_err(|failed| with_advice(failed, program, trace, expected))
             }
             Err(failed) if path.is_dir() => Err(failed),

@@ -8,7 +8,15 @@ mod snapshots;
 mod traces;
 mod watch;
 
-use crate::load::{self, Loaded, folders};
+use super::folders;
+use crate::cli::coverage::CoverageArgs;
+use crate::cli::mode::{self, ModeName};
+use crate::cli::optimise::OptimiseArgs;
+use crate::cli::run::NodeSupport;
+use crate::coverage::Coverage;
+use crate::folder::Imports;
+use crate::load::{self, Loaded};
+use crate::project::{self, Shown};
 use build::{Build, Outcome, Settings};
 use clap::Args;
 use pasc_compare::{Effort, Tally};
@@ -16,12 +24,6 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, say};
 use pasc_console::review::Review;
 use pasc_lang::{Diagnostic, SourceFile, testing};
-use pasc_run::cli::coverage::CoverageArgs;
-use pasc_run::cli::mode::{self, ModeName};
-use pasc_run::cli::optimise::OptimiseArgs;
-use pasc_run::coverage::Coverage;
-use pasc_run::folder::Imports;
-use pasc_run::project::{self, Shown};
 use report::{Report, Tested};
 use rerun::Rerun;
 use shared::SharedBuilds;
@@ -40,9 +42,10 @@ Examples:
   Run only the tests with `deposit` in their names, and repeat them whenever the program changes:
     pasc test bank.pasc --filter deposit --watch";
 
+/// Run the tests in your programs; with `--all`, also check their traces and listings
 #[derive(Args)]
 #[command(after_help = TEST_EXAMPLES)]
-pub(crate) struct TestArgs {
+pub struct TestArgs {
     /// Programs, test files, or directories to search for both
     #[arg(default_value = ".", value_name = "PATH")]
     files: Vec<PathBuf>,
@@ -83,15 +86,15 @@ pub(crate) struct TestArgs {
 }
 
 /// Runs the tests, once or whenever a file changes.
-pub(crate) fn test(args: &TestArgs) -> Result<Code, Failed> {
+pub fn test(args: &TestArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     if args.watch {
-        return Ok(watch::watch(&args.files, || run_all(args)));
+        return Ok(watch::watch(&args.files, || run_all(args, node)));
     }
-    run_all(args)
+    run_all(args, node)
 }
 
 /// Runs the tests of each file, also of folders; the code is the greatest that any of them asks for.
-fn run_all(args: &TestArgs) -> Result<Code, Failed> {
+fn run_all(args: &TestArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     let is_trace = |file: &&PathBuf| {
         file.extension()
             .is_some_and(|extension| extension == "jsonl" || extension == "csv")
@@ -128,13 +131,17 @@ fn run_all(args: &TestArgs) -> Result<Code, Failed> {
     args.coverage.report(&run.coverage)?;
     run.report.summarise(args.filter.as_deref())?;
     if args.all || args.accept {
-        code = code.max(check_snapshots(args, &mut run.report)?);
+        code = code.max(check_snapshots(args, node, &mut run.report)?);
     }
     run.report.finish()?;
     Ok(code)
 }
 
-fn check_snapshots(args: &TestArgs, report: &mut Report) -> Result<Code, Failed> {
+fn check_snapshots(
+    args: &TestArgs,
+    node: &dyn NodeSupport,
+    report: &mut Report,
+) -> Result<Code, Failed> {
     if report.has_broken_files() {
         say("note: traces and listings are checked once all programs compile");
         return Ok(Code::Done);
@@ -144,10 +151,10 @@ fn check_snapshots(args: &TestArgs, report: &mut Report) -> Result<Code, Failed>
         .map(|it| format!(" {}", quoted(&it.to_string_lossy())))
         .collect();
     let review = Review::of_project(args.accept, args.full, format!("pasc test --accept{paths}"));
-    pasc_run::load::hide_warnings();
+    crate::load::hide_warnings();
     let mut worst = Code::Done;
     for path in &args.files {
-        for (file, code) in snapshots::check(path, &review)? {
+        for (file, code) in snapshots::check(path, node, &review)? {
             report.mismatch(&file, code)?;
             worst = worst.max(code);
         }
@@ -253,7 +260,7 @@ impl Run<'_> {
                 compared,
                 values,
             } = outcome;
-            pasc_run::debug::print(&values, false);
+            crate::debug::print(&values, false);
             // A difference comes first, because it may be why the test fails.
             let (failed, tally) = match compared.transpose() {
                 Err(difference) => (Some(difference), None),

@@ -1,12 +1,12 @@
 //! Runs tests once more, on builds that say more about them. Such a build never decides whether a test passes.
 
+use crate::cli::mode::ModeName;
+use crate::coverage::Coverage;
 use crate::load;
+use crate::test::{FailedTest, run_script};
 use pasc_console::exit::{Code, Failed};
 use pasc_lang::testing::{self, Extras, Tested};
 use pasc_lang::{Diagnostic, SourceFile};
-use pasc_run::cli::mode::ModeName;
-use pasc_run::coverage::Coverage;
-use pasc_run::test::{FailedTest, run_script};
 use pasc_vm::extension::observer;
 use std::cell::OnceCell;
 

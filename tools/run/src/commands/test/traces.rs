@@ -2,8 +2,8 @@
 //!
 //! A project may keep CSV and JSON files for other purposes, so such a file is a trace only if recorded options say how to read it.
 
+use crate::cli::run::{options_for, reads_foreign};
 use pasc_console::report::say;
-use pasc_run::cli::run::{options_for, reads_foreign};
 use pasc_traces::jsonl;
 use std::path::{Path, PathBuf};
 

@@ -3,7 +3,7 @@
 //! A file is written only if its layout changes, whole or not at all. It keeps its encoding, its byte order mark and
 //! the ending of its first line.
 
-use crate::load::folders;
+use crate::commands::folders;
 use crate::load::{self, SavedSource};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
@@ -14,8 +14,9 @@ use pasc_testing::difference;
 use pasc_traces::bounded::Bounded;
 use std::path::{Path, PathBuf};
 
+/// Format source files
 #[derive(Args)]
-pub(crate) struct FmtArgs {
+pub struct FmtArgs {
     /// Programs, or directories to search for programs
     #[arg(default_value = ".", value_name = "PATH")]
     files: Vec<PathBuf>,
@@ -28,7 +29,7 @@ pub(crate) struct FmtArgs {
 }
 
 /// Formats files, or the standard input.
-pub(crate) fn fmt(args: &FmtArgs) -> Result<Code, Failed> {
+pub fn fmt(args: &FmtArgs) -> Result<Code, Failed> {
     if args.stdin {
         return standard_input(args.check);
     }

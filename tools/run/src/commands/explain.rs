@@ -13,8 +13,9 @@ use pasc_vm::error::{ErrorCode, Refusal};
 use pasc_vm::trap::TrapKind;
 use std::fmt::Write;
 
+/// Explain an error or warning code, such as E0102
 #[derive(Args)]
-pub(crate) struct ExplainArgs {
+pub struct ExplainArgs {
     /// Code to explain, such as E0102 or R01 [default: list all codes]
     code: Option<String>,
 }
@@ -72,7 +73,7 @@ fn entries() -> Vec<Entry> {
 }
 
 /// Shows the page of a code, or lists the codes.
-pub(crate) fn explain(args: &ExplainArgs) -> Result<Code, Failed> {
+pub fn explain(args: &ExplainArgs) -> Result<Code, Failed> {
     let text = match &args.code {
         Some(code) => page(code)?,
         None => entries().iter().fold(String::new(), |mut list, code| {

@@ -3,21 +3,22 @@
 //! The folder is complete or not there, and replaces nothing. The templates lie beside this file; `NAME` and
 //! `PORT` in them are replaced.
 
+use crate::cli::files::FileArgs;
+use crate::process::Subject;
+use crate::sample::Sample;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, count_grouped, quoted, say};
 use pasc_console::unfinished::Unfinished;
 use pasc_lang::SourceFile;
-use pasc_run::cli::files::FileArgs;
-use pasc_run::process::Subject;
-use pasc_run::sample::Sample;
 use pasc_testing::listing;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use std::path::{Path, PathBuf};
 
+/// Create a project with a program, tests, a trace and a listing
 #[derive(Args)]
-pub(crate) struct NewArgs {
+pub struct NewArgs {
     /// Directory of the project; its last part names the program: a lowercase letter, then lowercase letters, digits, `-` or `_`
     #[arg(value_name = "PATH")]
     folder: PathBuf,
@@ -72,7 +73,7 @@ fn first_port(folder: &Path) -> u32 {
 }
 
 /// Makes a project.
-pub(crate) fn new(args: &NewArgs) -> Result<Code, Failed> {
+pub fn new(args: &NewArgs) -> Result<Code, Failed> {
     // This drops a final `/`.
     let folder = &PathBuf::from_iter(args.folder.components());
     let name = &*folder
@@ -206,10 +207,10 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
 }
 
 fn compile(file: &str, text: &str) -> Result<Program, Failed> {
-    let compiled = pasc_run::load::compiled(
+    let compiled = crate::load::compiled(
         Path::new(file),
         SourceFile::new(file, text),
-        pasc_run::load::Build::Optimised,
+        crate::load::Build::Optimised,
         false,
     );
     compiled.map(|(program, _)| program)

@@ -1,0 +1,157 @@
+//! `pasc check`: errors and warnings of programs.
+//!
+//! In a folder, a module is checked as part of a program that uses it. It is also checked on its own if it has tests.
+
+mod diagnostics;
+
+use crate::cli::run::NodeSupport;
+use crate::commands::folders;
+use crate::folder::{Imports, canonical};
+use crate::load::unloaded::Unloaded;
+use crate::load::{self, Loaded};
+use crate::project::{Shown, is_test_file};
+use clap::Args;
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::Standard;
+use pasc_console::report::{count, say};
+use pasc_lang::{MAX_DIAGNOSTICS, Scope, SourceFile};
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+
+/// Check programs for errors
+#[derive(Args)]
+pub struct CheckArgs {
+    /// Programs, cluster files, or directories to search for programs
+    #[arg(default_value = ".", value_name = "PATH")]
+    pub files: Vec<PathBuf>,
+    /// Print each error and warning as a JSON object on stdout
+    #[arg(long)]
+    json: bool,
+}
+
+/// Checks the files, also those in folders. An error in one does not stop the check.
+pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
+    let files = folders::programs(&args.files)?;
+    let imports = Imports::read(&files);
+    let mut checker = Checker {
+        json: args.json.then(Standard::new),
+        shown: Shown::default(),
+        listed: files.iter().map(|file| canonical(file)).collect(),
+        compiled: BTreeSet::new(),
+        covered: BTreeSet::new(),
+        imports: &imports,
+        node,
+    };
+    let programs = imports.programs();
+    let is_program = |file: &Path| !is_test_file(file) && programs.contains(&*canonical(file));
+    let named: BTreeSet<&Path> = args.files.iter().map(PathBuf::as_path).collect();
+    let is_wanted = |file: &Path| {
+        named.contains(file) || is_program(file) || is_test_file(file) || imports.has_tests(file)
+    };
+    let mut code = Code::Done;
+    let mut left = files.clone();
+    // An error can hide what the modules of its program have to report; those are left for the next round.
+    while !left.is_empty() {
+        let mut round = imports.cover(&left, is_wanted);
+        // Programs go first, so that tests find their code compiled.
+        round.sort_by_key(|file| (is_test_file(file), !is_program(file)));
+        for file in &round {
+            if let Err(failed) = checker.check(file, is_program(file)) {
+                code = code.max(failed.report());
+            }
+        }
+        let round: BTreeSet<_> = round.iter().collect();
+        left.retain(|file| !round.contains(file) && !checker.covered.contains(&canonical(file)));
+    }
+    checker.json.map_or(Ok(()), |mut out| out.flush())?;
+    if code == Code::Done {
+        say(format!("{} without errors", count(files.len(), "file")));
+    }
+    Ok(code)
+}
+
+/// Checks files one after the other, and remembers what it need not do again. Paths in it are canonical.
+struct Checker<'a> {
+    /// Where findings go as objects, if they are not for people.
+    json: Option<Standard>,
+    shown: Shown,
+    /// The files to be checked. Of other modules, only what these use is checked.
+    listed: BTreeSet<PathBuf>,
+    /// The files that were part of a program without errors.
+    compiled: BTreeSet<PathBuf>,
+    /// The files that would report nothing new on their own.
+    covered: BTreeSet<PathBuf>,
+    imports: &'a Imports,
+    node: &'a dyn NodeSupport,
+}
+
+impl Checker<'_> {
+    /// Checks a file with its modules. Unless it `is_program`, it may rely on the code that is already compiled.
+    fn check(&mut self, path: &Path, is_program: bool) -> Result<(), Failed> {
+        if path.extension().is_some_and(|ending| ending == "toml") {
+            return self.node.check_cluster_file(path);
+        }
+        let Some(source) = self.load(path)? else {
+            return Ok(());
+        };
+        let path_of = |file: &SourceFile| match std::ptr::eq(file, &source) {
+            true => canonical(path),
+            false => canonical(&path.with_file_name(&file.name)),
+        };
+        let files = std::iter::once(&source).chain(&source.modules);
+        let relies =
+            !is_program && (is_test_file(path) || self.compiled.contains(&canonical(path)));
+        let checked = pasc_lang::check_scoped(&source, |file| match path_of(file) {
+            file if self.compiled.contains(&file) && relies => Scope::Called,
+            file if self.listed.contains(&file) && !self.compiled.contains(&file) => Scope::Whole,
+            _ => Scope::Usual,
+        });
+        let (Ok(found) | Err(found)) = &checked;
+        if found.len() < MAX_DIAGNOSTICS {
+            let errors = found.iter().filter(|it| it.is_error());
+            let broken = errors.map(|it| path_of(source.locate(it.span).file));
+            self.cover(files.map(path_of).collect(), &broken.collect::<Vec<_>>());
+        }
+        let new = &self.shown.select(path, &source, found);
+        match &mut self.json {
+            Some(out) => diagnostics::write(new, &source, out)?,
+            None => load::show(new, &source),
+        }
+        match &checked {
+            Ok(_) => Ok(()),
+            Err(found) => Err(load::failure(found, &source)),
+        }
+    }
+
+    /// Notes the files of a program. If some are `broken`, only the files that use these would fail in the same way.
+    fn cover(&mut self, mut files: Vec<PathBuf>, broken: &[PathBuf]) {
+        if broken.is_empty() {
+            self.compiled.extend(files.iter().cloned());
+        } else {
+            files.retain(|file| {
+                let reached = self.imports.reached_from(file);
+                broken.iter().any(|it| reached.contains(it.as_path()))
+            });
+        }
+        self.covered.extend(files);
+    }
+
+    fn load(&mut self, path: &Path) -> Result<Option<SourceFile>, Failed> {
+        let loaded = load::load(path).and_then(|loaded| verified(path, loaded));
+        if let (Err(unloaded), Some(out)) = (&loaded, &mut self.json) {
+            diagnostics::write_object(&unloaded.object(), out)?;
+        }
+        Ok(loaded?)
+    }
+}
+
+/// The source of what was loaded; nothing for a built program, which is verified.
+fn verified(path: &Path, loaded: Loaded) -> Result<Option<SourceFile>, Unloaded> {
+    match loaded {
+        Loaded::Source(source) => Ok(Some(source)),
+        Loaded::Built(program) => match pasc_vm::verify::verify(&program) {
+            Ok(_) => Ok(None),
+            Err(fault) => Err(Unloaded::damaged(path, format!("damaged: {fault}"))),
+        },
+    }
+}

@@ -1,0 +1,11 @@
+//! The everyday commands, which `pasc` and `pasc-run` both offer. `run` is in [`crate::cli::run`], because `test` builds on it.
+
+pub mod check;
+pub mod disasm;
+pub mod explain;
+pub mod fmt;
+mod folders;
+pub mod listing;
+pub mod new;
+pub mod test;
+pub mod verify;
