@@ -1,23 +1,44 @@
-//! `pasc run` as a command of its own. It leaves out the node, so it builds in a fraction of the time.
+//! The everyday commands as a binary of their own. It leaves out the node, so it builds in a fraction of the time.
 
 use clap::builder::styling::Styles;
-use clap::{Arg, Parser};
+use clap::error::{ContextKind, ContextValue};
+use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use pasc_console::exit::{self, Code, Failed};
-use pasc_console::report;
+use pasc_run::cli::global::Global;
+use pasc_run::cli::outputs;
 use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState, run};
+use pasc_run::commands::{check, disasm, explain, fmt, listing, new, test, verify};
 use pasc_run::process::Subject;
+use pasc_testing::listing::Extension;
 use pasc_vm::record::contents::Contents;
+use std::ffi::OsString;
 use std::path::Path;
 
-/// Run a program on recorded messages, and print the messages that it sends
+/// Write programs, run them on traces, and test them
 ///
-/// This is a quick build of `pasc run`. Saved states, two cores, the built-in programs and Lua need the full `pasc` command.
+/// This is a quick build of the everyday commands of `pasc`. You can leave out `run`, as in `pasc-run PROGRAM --trace FILE`.
+/// Servers, cluster files, saved states, two cores, the built-in programs and Lua need the full `pasc` command.
 #[derive(Parser)]
 #[command(name = "pasc-run", version, styles = Styles::plain(), arg_required_else_help = true)]
-#[command(mut_args = hide_if_missing)]
 struct Cli {
+    #[command(subcommand)]
+    command: Command,
     #[command(flatten)]
-    args: RunArgs,
+    global: Global,
+}
+
+#[derive(Subcommand)]
+enum Command {
+    New(new::NewArgs),
+    Check(check::CheckArgs),
+    #[command(mut_args = hide_if_missing)]
+    Run(Box<RunArgs>),
+    Test(test::TestArgs),
+    Listing(listing::ListingArgs),
+    Disasm(disasm::DisasmArgs),
+    Fmt(fmt::FmtArgs),
+    Explain(explain::ExplainArgs),
+    Verify(verify::VerifyArgs),
 }
 
 fn hide_if_missing(option: Arg) -> Arg {
@@ -31,51 +52,90 @@ struct NoNode;
 
 impl NodeSupport for NoNode {
     fn use_two_cores(&self) -> Result<(), Failed> {
-        Err(needs_pasc("--two-cores"))
+        Err(needs_pasc("has no `--two-cores`"))
     }
 
     fn read_state(&self, _: &SavedState, _: &mut Subject) -> Result<Contents, Failed> {
-        Err(needs_pasc("--from"))
+        Err(needs_pasc("has no `--from`"))
     }
 
     fn check_cluster_file(&self, _: &Path) -> Result<(), Failed> {
-        Err(needs_pasc("check"))
+        Err(needs_pasc("cannot check cluster files"))
     }
 }
 
-fn needs_pasc(missing: &str) -> Failed {
+fn needs_pasc(lack: &str) -> Failed {
     Failed::usage(format!(
-        "`pasc-run` has no `{missing}`; install the full `pasc` command with `cargo install --locked --path .`"
+        "`pasc-run` {lack}; install the full `pasc` command with `cargo install --locked --path .`"
     ))
 }
 
-/// People type commands of `pasc` here too. `run` is accepted, and any other is refused.
-fn parse_arguments() -> Result<RunArgs, Failed> {
-    let mut arguments: Vec<_> = std::env::args_os().collect();
-    let is_command =
-        |word: &&str| word.bytes().all(|it| it.is_ascii_lowercase()) && !Path::new(word).is_file();
-    let is_followed_by_option = arguments
-        .get(2)
-        .is_some_and(|it| it.as_encoded_bytes().starts_with(b"--"));
-    match arguments
-        .get(1)
-        .and_then(|it| it.to_str())
-        .filter(is_command)
-    {
-        Some("run") => drop(arguments.remove(1)),
-        Some("help") => arguments[1] = "--help".into(),
-        Some(command) if !is_followed_by_option => return Err(needs_pasc(command)),
-        _ => {}
+/// Whether the arguments are those of `run`, without that word. The name of a program can look like a command.
+fn implies_run(arguments: &[OsString]) -> bool {
+    let Some(first) = arguments.get(1).map(|first| first.to_string_lossy()) else {
+        return false;
+    };
+    let starts_with = |word: &OsString, start: &str| word.to_string_lossy().starts_with(start);
+    let has_trace = arguments.iter().any(|word| starts_with(word, "--trace"));
+    let is_file = Path::new(&*first).is_file();
+    if first.starts_with('-') {
+        !["-h", "--help", "-V", "--version"].contains(&&*first) && !first.starts_with("--color")
+    } else if Command::has_subcommand(&first) || first == "help" {
+        has_trace && is_file && arguments.get(2).is_some_and(|word| starts_with(word, "-"))
+    } else {
+        let is_word = first
+            .bytes()
+            .all(|byte| byte.is_ascii_lowercase() || byte == b'-');
+        is_file || !is_word || has_trace && starts_with(&arguments[2], "-")
     }
-    Ok(Cli::parse_from(arguments).args)
+}
+
+fn parse() -> Result<(Cli, ArgMatches), Failed> {
+    let mut arguments = Vec::from_iter(std::env::args_os());
+    if implies_run(&arguments) {
+        arguments.insert(1, "run".into());
+    }
+    let parsed = Cli::command().try_get_matches_from(arguments);
+    let parsed = parsed.and_then(|matches| Ok((Cli::from_arg_matches(&matches)?, matches)));
+    parsed.map_err(|error| {
+        let is_typo = error.get(ContextKind::SuggestedSubcommand).is_some();
+        match (
+            error.get(ContextKind::InvalidSubcommand),
+            error.get(ContextKind::InvalidArg),
+        ) {
+            (Some(command), _) if !is_typo => needs_pasc(&format!("has no `{command}`")),
+            (_, Some(ContextValue::String(option))) if option == "--upgrade" => {
+                needs_pasc("has no `--upgrade`")
+            }
+            _ => error.exit(),
+        }
+    })
+}
+
+fn dispatch() -> Result<Code, Failed> {
+    let (cli, matches) = parse()?;
+    cli.global.apply();
+    outputs::protect(&matches)?;
+    match &cli.command {
+        Command::New(args) => new::new(args),
+        Command::Check(args) => check::check(args, &NoNode),
+        // Each side of a run has its own arguments.
+        Command::Run(args) => match parse()?.0.command {
+            Command::Run(again) => run([args, &again], &NoNode),
+            _ => Err(pasc_host::guard::Damaged("an argument").into()),
+        },
+        Command::Test(args) => test::test(args, &NoNode),
+        Command::Listing(args) => listing::listing(args, Extension::Listing),
+        Command::Disasm(args) => disasm::disasm(args),
+        Command::Fmt(args) => fmt::fmt(args),
+        Command::Explain(args) => explain::explain(args),
+        Command::Verify(args) => verify::verify(args),
+    }
 }
 
 fn main() {
-    report::choose_colours(None);
-    pasc_traces::inputs::track();
     pasc_traces::numbers::on_damage(exit::trap);
-    let code = match parse_arguments().and_then(|first| run([&first, &parse_arguments()?], &NoNode))
-    {
+    let code = match dispatch() {
         Ok(code) => code,
         // A flipped bit can make up a failure with any code.
         Err(failed) => failed.report().max(Code::Found),

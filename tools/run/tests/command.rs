@@ -1,4 +1,4 @@
-//! The `pasc-run` binary. It shares its code with `pasc run`, whose options `tests/commands/` covers.
+//! The `pasc-run` binary. It shares its commands with `pasc`, whose options `tests/commands/` covers.
 
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 
@@ -8,8 +8,12 @@ const ROOT: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../..");
 
 /// The exit code, stdout and stderr.
 fn run(args: &str) -> (Option<i32>, String, String) {
+    run_in(ROOT, args)
+}
+
+fn run_in(folder: &str, args: &str) -> (Option<i32>, String, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_pasc-run"));
-    command.args(args.split(' ')).current_dir(ROOT);
+    command.args(args.split(' ')).current_dir(folder);
     let output = command.output().unwrap();
     let [out, err] = [output.stdout, output.stderr].map(|it| String::from_utf8(it).unwrap());
     (output.status.code(), out, err)
@@ -43,6 +47,14 @@ fn whatever_needs_the_full_command_is_refused_with_that_advice() {
         assert_eq!((code, out.as_str()), (Some(expected), ""), "{err}");
         assert!(err.contains("the full"), "{err}");
     }
+    for args in [
+        "check examples/paxos/three.toml",
+        "check --upgrade docs/first/counter.pasc docs/first/counter.pasc",
+        "sim examples/paxos/three.toml",
+    ] {
+        let (code, _, err) = run(args);
+        assert!(code == Some(2) && err.contains("the full"), "{args}: {err}");
+    }
 }
 
 #[test]
@@ -53,9 +65,37 @@ fn the_word_run_may_come_first() {
 
 #[test]
 fn the_help_lists_only_options_that_work() {
-    let (code, help, _) = run("help");
+    let (code, help, _) = run("help run");
     assert!(
         code == Some(0) && help.contains("--flip") && !help.contains("--two-cores"),
         "{help}"
     );
+}
+
+#[test]
+fn the_everyday_commands_work_on_a_new_project() {
+    let folder = format!("{}/everyday", env!("CARGO_TARGET_TMPDIR"));
+    let _ = std::fs::remove_dir_all(&folder);
+    std::fs::create_dir_all(&folder).unwrap();
+    for (args, expected) in [
+        ("new shop", "Created the project"),
+        ("check shop", "without errors"),
+        ("run shop/shop.pasc --trace shop/trace.jsonl", "handled"),
+        ("test --all shop", "1 trace passed"),
+        ("listing shop", "1 listing unchanged"),
+        ("disasm shop/shop.pasc", "load_state"),
+        ("fmt --check shop", "0 not formatted"),
+        ("explain E0102", "# E0102"),
+    ] {
+        let (code, out, err) = run_in(&folder, args);
+        let said = out + &err;
+        assert!(code == Some(0) && said.contains(expected), "{args}: {said}");
+    }
+    // A program may be named like a command.
+    std::fs::copy(
+        format!("{folder}/shop/shop.pasc"),
+        format!("{folder}/check"),
+    )
+    .unwrap();
+    assert_eq!(run_in(&folder, "check --trace shop/trace.jsonl").0, Some(0));
 }
