@@ -37,13 +37,13 @@ macro_rules! native_table {
     ($user:ident) => {
         $crate::program::natives::released_rows! { $user
             // New rows go here.
-            50 Counted(Bytes, Int) -> Bytes = counted::counted, "a marker, the length in digits and CRLF, then the bytes and CRLF";
-            51 CountedEnd(Bytes, Int, Int) -> Int = counted::counted_end, "the end of such a string at an index, if it has this marker; else -1";
-            52 CountedAt(Bytes, Int) -> Bytes = counted::counted_at, "the data of such a string at an index, or an error";
-            82 Remaining(Int) -> Int = usage::remaining, "what the handler has left: instructions (0), or temporary bytes (1)";
-            19 FailWith(Text) -> Int = number::fail_with, "always an error: an `assert` with this message does not hold";
-            112 Reach(Int) -> Int = observed::reach, "tells a testing tool that the statement at this offset of the source runs";
-            113 Show(Bytes, Bytes, Address) -> Int = observed::show, "gives a testing tool the site, the value and the process of a `debug` statement";
+            50 Counted(Bytes, Int) -> Bytes = counted::counted, "a marker byte, the length in digits and CRLF, then the data and CRLF, as in a Redis bulk string";
+            51 CountedEnd(Bytes, Int, Int) -> Int = counted::counted_end, "the end of the counted string at an index, or -1 if no such string with this marker starts there";
+            52 CountedAt(Bytes, Int) -> Bytes = counted::counted_at, "the data of the counted string at an index; fails if there is none";
+            82 Remaining(Int) -> Int = usage::remaining, "how many instructions (0) or temporary bytes (1) the handler has left";
+            19 FailWith(Text) -> Int = number::fail_with, "always fails with this message, for an `assert` that does not hold";
+            112 Reach(Int) -> Int = observed::reach, "tells a testing tool that the statement at this offset of the source is running";
+            113 Show(Bytes, Bytes, Address) -> Int = observed::show, "passes the site, the value and the process of a `debug` statement to a testing tool";
         }
     };
 }
@@ -56,78 +56,78 @@ macro_rules! released_rows {
             0 WrappingAdd(Int, Int) -> Int = number::wrapping_add, "the sum modulo 2^64";
             1 WrappingSub(Int, Int) -> Int = number::wrapping_sub, "the difference modulo 2^64";
             2 WrappingMul(Int, Int) -> Int = number::wrapping_mul, "the product modulo 2^64";
-            3 BitAnd(Int, Int) -> Int = number::bit_and, "the bits that both have";
-            4 BitOr(Int, Int) -> Int = number::bit_or, "the bits that one has";
-            5 BitXor(Int, Int) -> Int = number::bit_xor, "the bits that only one has";
-            6 ShiftLeft(Int, Int) -> Int = number::shift_left, "the bits moved up, by 0 to 63 places";
-            7 ShiftRight(Int, Int) -> Int = number::shift_right, "the bits moved down, by 0 to 63 places, zeros in front";
+            3 BitAnd(Int, Int) -> Int = number::bit_and, "the bitwise AND";
+            4 BitOr(Int, Int) -> Int = number::bit_or, "the bitwise OR";
+            5 BitXor(Int, Int) -> Int = number::bit_xor, "the bitwise exclusive OR";
+            6 ShiftLeft(Int, Int) -> Int = number::shift_left, "the number shifted left by 0 to 63 bits";
+            7 ShiftRight(Int, Int) -> Int = number::shift_right, "the number shifted right by 0 to 63 bits, filled with zeros";
             8 IntToText(Int) -> Text = number::int_to_text, "the number in decimal digits";
-            9 IsInt(Str, Int, Int) -> Bool = number::is_int, "whether the range is a number in decimal digits that fits";
-            10 ParseInt(Str, Int, Int) -> Int = number::parse_int, "the number in the range, -1 if there is none";
-            11 PackBig(Int, Int) -> Bytes = number::pack_big, "the number in so many bytes, the most significant first";
-            12 PackLittle(Int, Int) -> Bytes = number::pack_little, "the number in so many bytes, the least significant first";
-            13 UnpackBig(Bytes, Int, Int) -> Int = number::unpack_big, "the number without sign in a range of bytes, the most significant first";
-            14 UnpackLittle(Bytes, Int, Int) -> Int = number::unpack_little, "the number without sign in a range of bytes, the least significant first";
-            15 UnpackSignedBig(Bytes, Int, Int) -> Int = number::unpack_signed_big, "the number with sign in a range of bytes, the most significant first";
-            16 UnpackSignedLittle(Bytes, Int, Int) -> Int = number::unpack_signed_little, "the number with sign in a range of bytes, the least significant first";
-            17 ByteAt(Bytes, Int) -> Int = number::byte_at, "the byte at the index";
-            18 Fail(Int) -> Int = number::fail, "always an error: what `assert` states does not hold";
+            9 IsInt(Str, Int, Int) -> Bool = number::is_int, "whether a range of the string is a decimal number that fits an `int`";
+            10 ParseInt(Str, Int, Int) -> Int = number::parse_int, "the decimal number in a range of the string, or -1 if there is none";
+            11 PackBig(Int, Int) -> Bytes = number::pack_big, "the number as big-endian bytes of the given length";
+            12 PackLittle(Int, Int) -> Bytes = number::pack_little, "the number as little-endian bytes of the given length";
+            13 UnpackBig(Bytes, Int, Int) -> Int = number::unpack_big, "the unsigned big-endian number in a range of the bytes";
+            14 UnpackLittle(Bytes, Int, Int) -> Int = number::unpack_little, "the unsigned little-endian number in a range of the bytes";
+            15 UnpackSignedBig(Bytes, Int, Int) -> Int = number::unpack_signed_big, "the signed big-endian number in a range of the bytes";
+            16 UnpackSignedLittle(Bytes, Int, Int) -> Int = number::unpack_signed_little, "the signed little-endian number in a range of the bytes";
+            17 ByteAt(Bytes, Int) -> Int = number::byte_at, "the byte at an index";
+            18 Fail(Int) -> Int = number::fail, "always fails, for an `assert` that does not hold";
 
-            32 SliceBytes(Bytes, Int, Int) -> Bytes = string::slice_bytes, "the bytes from one index on, without the other";
-            33 SliceText(Text, Int, Int) -> Text = string::slice_text, "the text from one byte on, without the other";
-            34 StartsWith(Str, Str, Int) -> Bool = string::starts_with, "whether the second stands at this index of the first";
-            35 EndsWith(Str, Str) -> Bool = string::ends_with, "whether the first ends with the second";
-            36 Find(Str, Str, Int) -> Int = string::find, "the first index, from the third on, at which the second stands in the first; -1 if there is none";
-            37 Trim(Text) -> Text = string::trim, "the text without white space at its ends";
-            38 ToUpper(Str) -> Str = string::to_upper, "the same with ASCII letters as capitals";
-            39 ToLower(Str) -> Str = string::to_lower, "the same with ASCII letters small";
-            40 IsText(Bytes) -> Bool = string::is_text, "whether the bytes are UTF-8";
-            41 ToText(Bytes) -> Text = string::to_text, "the bytes as text, or an error";
+            32 SliceBytes(Bytes, Int, Int) -> Bytes = string::slice_bytes, "the bytes from the first index up to, but not including, the second";
+            33 SliceText(Text, Int, Int) -> Text = string::slice_text, "the text from the first byte index up to, but not including, the second";
+            34 StartsWith(Str, Str, Int) -> Bool = string::starts_with, "whether the first string contains the second at the given index";
+            35 EndsWith(Str, Str) -> Bool = string::ends_with, "whether the first string ends with the second";
+            36 Find(Str, Str, Int) -> Int = string::find, "the first index, at or after the given one, where the first string contains the second, or -1";
+            37 Trim(Text) -> Text = string::trim, "the text without leading and trailing white space";
+            38 ToUpper(Str) -> Str = string::to_upper, "the string with its ASCII letters in upper case";
+            39 ToLower(Str) -> Str = string::to_lower, "the string with its ASCII letters in lower case";
+            40 IsText(Bytes) -> Bool = string::is_text, "whether the bytes are valid UTF-8";
+            41 ToText(Bytes) -> Text = string::to_text, "the bytes as text; fails unless they are valid UTF-8";
             42 ToBytes(Str) -> Bytes = string::to_bytes, "the UTF-8 bytes of the text";
             43 ToHex(Bytes) -> Text = string::to_hex, "two hexadecimal digits for each byte";
-            44 IsAddress(Text) -> Bool = string::is_address, "whether the text can be an address";
-            45 ToAddress(Text) -> Address = string::to_address, "the text as an address, or an error";
-            46 Replace(Text, Text, Text) -> Text = string::replace, "the first text with the third wherever it has the second";
+            44 IsAddress(Text) -> Bool = string::is_address, "whether the text is a valid address";
+            45 ToAddress(Text) -> Address = string::to_address, "the text as an address; fails unless it is a valid one";
+            46 Replace(Text, Text, Text) -> Text = string::replace, "the first text with every occurrence of the second replaced by the third";
             47 IsHex(Text) -> Bool = string::is_hex, "whether the text is an even number of hexadecimal digits";
-            48 FromHex(Text) -> Bytes = string::from_hex, "the bytes of hexadecimal digits, nothing if they are none";
-            49 FindLast(Str, Str) -> Int = string::find_last, "the last index at which the second stands in the first; -1 if there is none";
+            48 FromHex(Text) -> Bytes = string::from_hex, "the bytes that the hexadecimal digits encode, or no bytes if the text is invalid";
+            49 FindLast(Str, Str) -> Int = string::find_last, "the last index where the first string contains the second, or -1";
 
             64 Crc32(Bytes) -> Int = hash::crc32, "CRC-32 (IEEE)";
             65 Sha256(Bytes) -> Bytes = hash::sha256, "SHA-256 (FIPS 180-4), 32 bytes";
             66 HmacSha256(Bytes, Bytes) -> Bytes = hash::hmac_sha256, "HMAC with SHA-256 (RFC 2104) of a key and a message, 32 bytes";
             67 Sha1(Bytes) -> Bytes = hash::sha1, "SHA-1 (FIPS 180-4), 20 bytes";
 
-            80 StateBytes(Int) -> Int = usage::state_bytes, "the bytes of the state: in use (0), ever used (1), or at most (2)";
-            81 MergeFreeMemory(Int) -> Bool = usage::merge_free_memory, "takes a step in merging free blocks: whether there are more";
+            80 StateBytes(Int) -> Int = usage::state_bytes, "the size of the state in bytes: in use (0), ever used (1), or its limit (2)";
+            81 MergeFreeMemory(Int) -> Bool = usage::merge_free_memory, "merges some free blocks of the state, and returns whether more remain";
 
-            128 FloatAdd(Float, Float) -> Float = float::float_add, "the sum, or an error";
-            129 FloatSub(Float, Float) -> Float = float::float_sub, "the difference, or an error";
-            130 FloatMul(Float, Float) -> Float = float::float_mul, "the product, or an error";
-            131 FloatDiv(Float, Float) -> Float = float::float_div, "the quotient, or an error";
-            132 FloatRem(Float, Float) -> Float = float::float_rem, "the remainder, with the sign of the first, or an error";
-            133 FloatNegate(Float) -> Float = float::float_negate, "the number with the other sign";
-            134 FloatAbs(Float) -> Float = float::float_abs, "the number without its sign";
-            135 FloatSqrt(Float) -> Float = float::float_sqrt, "the square root, or an error";
-            136 FloatFloor(Float) -> Float = float::float_floor, "the greatest whole number that is not above it";
-            137 FloatCeil(Float) -> Float = float::float_ceil, "the least whole number that is not below it";
-            138 FloatRound(Float) -> Float = float::float_round, "the nearest whole number; halves go away from zero";
-            139 FloatIsFinite(Float) -> Bool = float::float_is_finite, "whether it is not infinite";
-            140 FloatToInt(Float) -> Int = float::float_to_int, "the number without its fraction, or an error";
+            128 FloatAdd(Float, Float) -> Float = float::float_add, "the sum; fails if it is NaN";
+            129 FloatSub(Float, Float) -> Float = float::float_sub, "the difference; fails if it is NaN";
+            130 FloatMul(Float, Float) -> Float = float::float_mul, "the product; fails if it is NaN";
+            131 FloatDiv(Float, Float) -> Float = float::float_div, "the quotient; fails if it is NaN";
+            132 FloatRem(Float, Float) -> Float = float::float_rem, "the remainder, with the sign of the dividend; fails if it is NaN";
+            133 FloatNegate(Float) -> Float = float::float_negate, "the number with the opposite sign";
+            134 FloatAbs(Float) -> Float = float::float_abs, "the absolute value";
+            135 FloatSqrt(Float) -> Float = float::float_sqrt, "the square root; fails for a negative number";
+            136 FloatFloor(Float) -> Float = float::float_floor, "the number rounded down";
+            137 FloatCeil(Float) -> Float = float::float_ceil, "the number rounded up";
+            138 FloatRound(Float) -> Float = float::float_round, "the nearest whole number; halves round away from zero";
+            139 FloatIsFinite(Float) -> Bool = float::float_is_finite, "whether the number is finite";
+            140 FloatToInt(Float) -> Int = float::float_to_int, "the number rounded toward zero; fails unless it fits an `int`";
             141 IntToFloat(Int) -> Float = float::int_to_float, "the nearest float";
-            142 FloatToBits(Float) -> Int = float::float_to_bits, "its 64 bits";
-            143 BitsToFloat(Int) -> Float = float::bits_to_float, "the float with these bits, or an error";
-            144 FloatToText(Float) -> Text = float::float_to_text, "the shortest text that gives the same number";
-            145 IsFloat(Str) -> Bool = float::is_float, "whether the text is a float";
-            146 ParseFloat(Str) -> Float = float::parse_float, "the float that the text is, 0.0 if it is none";
-            147 FloatToScientific(Float, Int) -> Text = float::float_to_scientific, "the number with an exponent and 1 to 40 significant digits";
+            142 FloatToBits(Float) -> Int = float::float_to_bits, "the 64 bits of the float";
+            143 BitsToFloat(Int) -> Float = float::bits_to_float, "the float with these bits; fails if it is NaN";
+            144 FloatToText(Float) -> Text = float::float_to_text, "the shortest text that parses to the same number";
+            145 IsFloat(Str) -> Bool = float::is_float, "whether the string is a valid float";
+            146 ParseFloat(Str) -> Float = float::parse_float, "the float in the string, or 0.0 if there is none";
+            147 FloatToScientific(Float, Int) -> Text = float::float_to_scientific, "the number in scientific notation, with 1 to 40 significant digits";
 
             // And all higher numbers; see `FIRST_EXTENSION`.
-            65536 Extension(Text, Bytes) -> Bytes = extension::extension, "what the host's extension of this name gives for the bytes";
+            65536 Extension(Text, Bytes) -> Bytes = extension::extension, "the result of calling the host's extension of this name with the bytes";
 
             // Only converted programs of format 2 call these; see `released.rs`.
-            96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the text is a number in decimal digits that fits";
-            97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the number that the text is, 0 if it is none";
-            98 HasPrefix(Str, Str) -> Bool = string::has_prefix, "whether the first begins with the second";
+            96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the whole text is a decimal number that fits an `int`";
+            97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the decimal number in the text, or 0 if there is none";
+            98 HasPrefix(Str, Str) -> Bool = string::has_prefix, "whether the first string starts with the second";
 
             $($added)*
         }
