@@ -1,10 +1,12 @@
-//! What a program carries for debugging: the calls that were inlined, and the sites of `debug` statements.
+//! What a program carries for debugging: the calls that were inlined, the sites of `debug` statements, and indexes of source
+//! lines and register names.
 
-use super::instructions::{Instruction, Kind, NativeId, Word};
+use super::instructions::{Instruction, Kind, NativeId, Reg, Word};
 use super::natives::Native;
 use super::types::{TypeId, TypeTable};
 use super::{CodeSpan, Debug, Program};
 use serde::{Deserialize, Serialize};
+use std::collections::{BTreeMap, BTreeSet};
 
 /// Describes one value of a `debug` statement, so that it can be printed without the program.
 #[derive(Debug, Serialize, Deserialize)]
@@ -34,6 +36,77 @@ impl Debug {
         let groups = self.spans[..after].chunk_by(|a, b| a.position == b.position);
         let calls = groups.rev().find_map(|group| group.get(1..group.len() - 1));
         calls.unwrap_or_default()
+    }
+}
+
+/// Finds the line of a byte of the source in logarithmic time.
+pub(super) struct SourceLines<'d> {
+    debug: &'d Debug,
+    /// The first byte of each line, and its trimmed text. There is at least one line.
+    lines: Vec<(usize, &'d str)>,
+}
+
+impl<'d> SourceLines<'d> {
+    pub(super) fn new(debug: &'d Debug) -> Self {
+        let mut lines = Vec::new();
+        let mut start = 0;
+        for line in debug.source_text.split('\n') {
+            lines.push((start, line.trim()));
+            start += line.len() + 1;
+        }
+        SourceLines { debug, lines }
+    }
+
+    fn index(&self, byte: u32) -> usize {
+        self.lines
+            .partition_point(|(start, _)| *start <= byte as usize)
+            - 1
+    }
+
+    pub(super) fn trimmed(&self, byte: u32) -> &'d str {
+        self.lines[self.index(byte)].1
+    }
+
+    /// The number of the line within its file, from 1.
+    pub(super) fn number(&self, byte: u32) -> u32 {
+        let modules = &self.debug.modules;
+        let after = modules.partition_point(|module| module.start <= byte);
+        let file_start = modules[..after].last().map_or(0, |module| module.start);
+        self.index(byte).saturating_sub(self.index(file_start)) as u32 + 1
+    }
+}
+
+/// Finds the name of a register at a position of the code in logarithmic time.
+pub struct RegisterNames {
+    /// The name that a register has from a position on.
+    changes: BTreeMap<(u8, u32), Option<usize>>,
+}
+
+impl RegisterNames {
+    pub fn new(debug: &Debug) -> Self {
+        let mut borders = Vec::new();
+        for (index, name) in debug.names.iter().enumerate() {
+            if name.start < name.end {
+                borders.push((name.register, name.start, index));
+                borders.push((name.register, name.end, index));
+            }
+        }
+        borders.sort_unstable();
+        let mut open = BTreeSet::new();
+        let mut changes = BTreeMap::new();
+        for (register, position, index) in borders {
+            if !open.remove(&index) {
+                open.insert(index);
+            }
+            changes.insert((register, position), open.first().copied());
+        }
+        RegisterNames { changes }
+    }
+
+    /// The first of [`Debug::names`] that applies.
+    pub fn index(&self, register: Reg, position: u32) -> Option<usize> {
+        let mut changes = self.changes.range((register.0, 0)..=(register.0, position));
+        *changes.next_back()?.1
     }
 }
 

@@ -2,16 +2,27 @@
 //! block signatures.
 
 use super::abi::ROOT;
-use super::instructions::{Instruction, Kind, Opcode, Operand, OperandValue, Reg, Word};
+use super::debugging::{RegisterNames, SourceLines};
+use super::instructions::{Instruction, Kind, Opcode, Operand, OperandValue, Reg, Target, Word};
 use super::natives::Native;
 use super::types::TypeId;
 use super::{Function, Handler, HandlerKind, Program, Region};
+use std::collections::BTreeMap;
 use std::fmt::Write;
+
+/// The longest part of a source line that is shown beside an instruction.
+const MAX_EXCERPT_CHARS: usize = 32;
 
 /// The listing of a whole program. It holds no path and no date, and is the same for equal programs.
 pub fn disassemble(program: &Program) -> String {
+    let functions = program.functions.iter().rev();
     let mut listing = Listing {
         program,
+        lines: SourceLines::new(&program.debug),
+        names: RegisterNames::new(&program.debug),
+        functions: functions
+            .map(|function| (function.region.start, function))
+            .collect(),
         out: String::new(),
     };
     listing.tables();
@@ -27,6 +38,9 @@ pub fn disassemble(program: &Program) -> String {
 
 struct Listing<'p> {
     program: &'p Program,
+    lines: SourceLines<'p>,
+    names: RegisterNames,
+    functions: BTreeMap<Target, &'p Function>,
     out: String,
 }
 
@@ -186,14 +200,8 @@ impl<'p> Listing<'p> {
             .source_text
             .get(start as usize..end as usize)
             .unwrap_or("");
-        let line = debug
-            .source_text
-            .get(..start as usize)
-            .unwrap_or("")
-            .rfind('\n');
-        let line = &debug.source_text[line.map_or(0, |newline| newline + 1)..];
-        let whole = line.lines().next().unwrap_or("").trim() == text;
-        if whole || text.contains('\n') || text.chars().count() > 32 {
+        let is_long = text.chars().nth(MAX_EXCERPT_CHARS).is_some();
+        if is_long || text.contains('\n') || self.lines.trimmed(start) == text {
             ""
         } else {
             text
@@ -229,22 +237,20 @@ impl<'p> Listing<'p> {
         let Some((start, _)) = debug.span_at(position) else {
             return last;
         };
-        let (file, line) = (debug.file_at(start), debug.line_and_column(start).0);
+        let file = debug.file_at(start);
+        let line = self.lines.number(start);
         if file != last.0 {
             self.line(&format!("      in {file}"));
         }
         if (file, line) != last {
-            self.line(&format!("{line:>5} | {}", debug.line_at(start).trim()));
+            self.line(&format!("{line:>5} | {}", self.lines.trimmed(start)));
         }
         (file, line)
     }
 
     fn register(&self, register: Reg, position: u32) -> String {
-        let named = |name: &&crate::program::RegisterName| {
-            name.register == register.0 && (name.start..name.end).contains(&position)
-        };
-        match self.program.debug.names.iter().find(named) {
-            Some(name) => format!("r{}:{}", register.0, name.name),
+        match self.names.index(register, position) {
+            Some(index) => format!("r{}:{}", register.0, self.program.debug.names[index].name),
             None => format!("r{}", register.0),
         }
     }
@@ -263,7 +269,7 @@ impl<'p> Listing<'p> {
             OperandValue::Immediate(value) => value.0.to_string(),
             OperandValue::Narrow(value) => value.0.to_string(),
             OperandValue::Short(offset) => offset.0.to_string(),
-            OperandValue::Target(target) => match program.function_at(target) {
+            OperandValue::Target(target) => match self.functions.get(&target) {
                 Some(function) if instruction.opcode() == Opcode::Call => function.name.clone(),
                 _ => format!("b{}", target.0),
             },
@@ -299,9 +305,9 @@ impl<'p> Listing<'p> {
             .unwrap_or(&[]);
         match (instruction, words) {
             (Instruction::Address { .. }, [header, data @ ..]) => {
-                let bytes: Vec<u8> = data.iter().flat_map(|word| word.to_le_bytes()).collect();
-                let length = (*header as u32 as usize).min(bytes.len());
-                format!("\"{}\" @{offset}", bytes[..length].escape_ascii())
+                let bytes = data.iter().flat_map(|word| word.to_le_bytes());
+                let bytes: Vec<u8> = bytes.take(*header as u32 as usize).collect();
+                format!("\"{}\" @{offset}", bytes.escape_ascii())
             }
             (_, [word, ..]) => format!("{} @{offset}", word.cast_signed()),
             _ => format!("@{offset}"),
@@ -315,12 +321,15 @@ fn variable(program: &Program, record: TypeId, start: u32, offset: u32) -> Strin
     let mut text = String::new();
     let (mut record, mut base) = (record, start);
     loop {
-        let fields = types.fields(record).iter().enumerate();
-        let holding = fields.rev().find(|(index, field)| {
-            let first = base + types.field_offset(record, *index);
-            (first..first + types.width(field.ty).max(1)).contains(&offset)
-        });
-        let Some((index, field)) = holding else { break };
+        let slots = types.walk(record);
+        let after = slots.partition_point(|slot| base + slot.offset <= offset);
+        let Some(index) = after.checked_sub(1) else {
+            break;
+        };
+        let field = &types.fields(record)[index];
+        if offset >= base + slots[index].offset + types.width(field.ty).max(1) {
+            break;
+        }
         // Writing to a String cannot fail.
         let _ = write!(
             text,
