@@ -61,6 +61,7 @@ const cases = [
   ['test "a" with n = 1 {\n    start\n    send A { to: 1 } from "b"\n    expect nothing\n}\nfn f() { start }', "keyword.other",
     "with start from expect nothing"],
   ["setup a(setup: int) {\n    let b = expect B\n    expect error R18\n    debug(error)\n}", "keyword", "= expect expect error debug"],
+  ['test "a" {\n    skip all\n    skip A\n    skip until A\n    skip = all\n}', "keyword.other", "skip all skip skip until"],
   ["xs.sorted(by (a, (b, _)) => b) + by(a, b)", "keyword.control", "by"],
   ["match n { 0 => reply [a for b in c for a in b] }", "keyword.control", "match reply for for"],
   ["setup a(setup: int) {\n}", "storage", "setup"],

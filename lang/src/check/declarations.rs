@@ -56,6 +56,7 @@ impl<'a> Checker<'a> {
             invariants: all(invariants)?,
             tests: all(tests)?,
             probes: std::mem::take(&mut self.tests.probes),
+            probe_uses: std::mem::take(&mut self.tests.uses),
             probe_messages: std::mem::take(&mut self.tests.messages),
             types: TypeTable::default(),
         };

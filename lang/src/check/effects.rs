@@ -84,6 +84,10 @@ impl Checker<'_> {
             } else {
                 continue;
             };
+            if region == Region::Observer && self.tests.note_refused_call(span, &diagnostic.message)
+            {
+                continue;
+            }
             self.report(diagnostic);
             good = false;
         }

@@ -66,6 +66,7 @@ use crate::source::SourceFile;
 use crate::syntax::parse;
 use crate::typed::Module;
 use checker::Checker;
+use test::LetCalls;
 
 pub(crate) use builtin::built_in_functions;
 pub(crate) use inspect::{Inspector, Local, check_every_module, inspect};
@@ -79,22 +80,23 @@ const PRELUDE_TEXT: &str = include_str!("prelude.pasc");
 
 /// Checks a program. The module is there if no diagnostic is an error.
 pub(crate) fn check(files: &Files, extras: Extras) -> (Option<Module>, Vec<Diagnostic>) {
-    let pass = |stateful_calls| {
+    let pass = |calls| {
         with_checker(
             files,
             |module| extras.joint && module.name.ends_with("_test"),
             |mut checker| {
-                (checker.extras, checker.tests.stateful_calls) = (extras, stateful_calls);
+                checker.extras = extras;
+                checker.tests.calls = calls;
                 (
                     (checker.program(), checker.names.diagnostics),
-                    checker.tests.stateful_calls,
+                    checker.tests.calls,
                 )
             },
         )
     };
-    match pass(Vec::new()) {
-        (checked, stateful_calls) if stateful_calls.is_empty() => checked,
-        (_, stateful_calls) => pass(stateful_calls).0,
+    match pass(LetCalls::default()) {
+        (checked, calls) if calls.is_empty() => checked,
+        (_, calls) => pass(calls).0,
     }
 }
 

@@ -394,6 +394,8 @@ impl Checker<'_> {
         // A function without a type of its value.
         let hint = matches!(self.scope.result, Some(None))
             .then(|| "to return it, declare the return type of the function: `-> int`".to_string());
+        let is_observed = self.scope.region == Region::Observer;
+        let hint = hint.or(is_observed.then(|| "to discard it, write `let _ = …`".to_string()));
         let is_negated = self.source.slice(span).starts_with('-');
         let hint = is_negated.then(|| MOVE_THE_MINUS.to_string()).or(hint);
         let message = "this value is not used";

@@ -1,5 +1,7 @@
 //! Generates the probes of tests, and converts between scripts and the released [`TestCase`], which has fewer kinds of steps.
 
+use std::sync::Arc;
+
 use pasc_vm::program::{HandlerId, HandlerKind};
 
 use super::generator::Generator;
@@ -16,6 +18,7 @@ pub struct Script {
     pub case: TestCase,
     pub steps: Vec<script::Step>,
     first_probe: u32,
+    uses: Arc<[Vec<String>]>,
 }
 
 impl Generator<'_> {
@@ -37,6 +40,7 @@ impl Generator<'_> {
             line: lines.line(step.span.start),
             kind: released(&step.action, first_probe).unwrap_or_else(unsupported),
         };
+        let uses: Arc<[_]> = self.module.probe_uses.as_slice().into();
         let tests = self.module.tests.iter().map(|test| Script {
             case: TestCase {
                 name: test.title.clone(),
@@ -48,6 +52,7 @@ impl Generator<'_> {
             },
             steps: test.steps.clone(),
             first_probe,
+            uses: uses.clone(),
         });
         tests.collect()
     }
@@ -82,6 +87,11 @@ fn released(action: &Action, first_probe: u32) -> Option<StepKind> {
         Action::Assert(it) => StepKind::Assert {
             probe: handler(it.probe),
             text: it.text.clone(),
+        },
+        // The probe results in `true` unless it fails.
+        Action::Evaluate(name, probe) => StepKind::Assert {
+            probe: handler(*probe),
+            text: format!("let {name}"),
         },
         _ => return None,
     })
@@ -130,10 +140,16 @@ impl Script {
             },
             steps: steps.collect(),
             first_probe: 0,
+            uses: Arc::default(),
         }
     }
 
     pub fn handler(&self, probe: ProbeId) -> HandlerId {
         HandlerId(self.first_probe + probe.0)
+    }
+
+    /// The variables of the test that a probe uses.
+    pub fn uses(&self, probe: ProbeId) -> &[String] {
+        self.uses.get(probe.0 as usize).map_or(&[], Vec::as_slice)
     }
 }

@@ -34,6 +34,7 @@ pub struct TestCase {
     /// The process's own address, if the test gives it one.
     pub own: Option<String>,
     /// What happens, in order. A step that [`StepKind`] cannot express, such as a loop, is an assertion that fails.
+    /// A `let` that does not read the state is an assertion that holds if the value can be computed.
     pub steps: Vec<Step>,
 }
 

@@ -18,7 +18,7 @@ pub fn keywords() -> impl Iterator<Item = &'static str> {
         let (word, _) = line.trim().strip_prefix('"')?.split_once("\" => Token::")?;
         let is_keyword = matches!(lex(word).tokens[..], [(_, token, _)] if !matches!(token, Token::Lower(_)));
         // These are lexed as names outside their statements.
-        let is_keyword = is_keyword || ["attempt", "fail", "error"].contains(&word);
+        let is_keyword = is_keyword || ["attempt", "fail", "error", "skip"].contains(&word);
         (is_keyword && word.bytes().all(|byte| byte.is_ascii_lowercase())).then_some(word)
     })
 }

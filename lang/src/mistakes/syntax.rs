@@ -119,6 +119,9 @@ fn testing(around: &Around) -> Option<Guess> {
                 "write `setup name(parameters) { … }` with a name that is not a keyword, and call it in a test"
             }
             ("expect", _, "let" | "var") => "name the whole message: `let answer = expect Message`",
+            ("", _, "skip") | ("skip", "skip", _) => {
+                "in a test, write `skip all`, `skip Message` or `skip until Message`"
+            }
             (_, "expect", "fail" | "failure" | "panic") => "write `expect error`",
             ("assert", _, found) if found.starts_with('"') => "put a comma before the message",
             _ => return None,

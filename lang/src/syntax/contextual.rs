@@ -1,4 +1,5 @@
-//! Tells the statements `attempt` and `fail`, and the declarations `migration` and `reliable mailbox`, from names that are spelt the same.
+//! Tells the statements `attempt` and `fail`, the declarations `migration` and `reliable mailbox`, and the steps of tests from names
+//! that are spelt the same.
 //!
 //! The grammar does this for other words, but here the next token is not enough: `fail` alone is a statement inside an
 //! attempt, and the value of a variable outside. So the words are turned into names before the parser sees them.
@@ -35,7 +36,7 @@ struct Level {
 }
 
 /// Replaces `attempt` and `fail` with names wherever they do not begin their statement. Brackets are balanced.
-pub(crate) fn mark_names(tokens: &mut [Spanned<'_>]) {
+pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
     let mut outer = Vec::new();
     let mut level = Level {
         content: Content::Declarations,
@@ -43,9 +44,14 @@ pub(crate) fn mark_names(tokens: &mut [Spanned<'_>]) {
         in_attempt: false,
     };
     let mut before = Token::Separator;
+    let mut in_test = false;
     for index in 0..tokens.len() {
         let ahead = |steps: usize| tokens.get(index + steps).map(|next| next.1);
-        let token = match tokens[index].1 {
+        let (start, token, end) = tokens[index];
+        let written = text.get(start..end).unwrap_or("");
+        let may_begin_step =
+            in_test && !outer.is_empty() && matches!(before, Token::LeftBrace | Token::Separator);
+        let token = match token {
             Token::Attempt if !level.is_attempt(before, [ahead(1), ahead(2)]) => {
                 Token::Lower("attempt")
             }
@@ -64,8 +70,20 @@ pub(crate) fn mark_names(tokens: &mut [Spanned<'_>]) {
             }
             Token::Lower("setup") if outer.is_empty() && before == Token::Separator => Token::Setup,
             Token::Lower("error") if before == Token::Expect => Token::Error,
-            token => token,
+            Token::Lower("skip")
+                if may_begin_step
+                    && matches!(ahead(1), Some(Token::Upper(_) | Token::Lower(_))) =>
+            {
+                Token::Skip
+            }
+            Token::Lower("all") if before == Token::Skip => Token::All,
+            Token::Lower("until") if before == Token::Skip => Token::Until,
+            _ if may_begin_step && begins_place(token, written, ahead(1)) => Token::Lower(written),
+            _ => token,
         };
+        if outer.is_empty() && before == Token::Separator {
+            in_test = matches!(token, Token::Test | Token::Setup);
+        }
         match token {
             Token::LeftBrace | Token::LeftParen | Token::LeftBracket => {
                 let inner = level.open(before, token);
@@ -78,6 +96,21 @@ pub(crate) fn mark_names(tokens: &mut [Spanned<'_>]) {
         }
         (tokens[index].1, before) = (token, token);
     }
+}
+
+/// Whether a word at the start of a step names a variable, as in `start += 1s` or `to.push(1)`.
+fn begins_place(token: Token, written: &str, next: Option<Token>) -> bool {
+    use Token::*;
+    let is_word = written.starts_with(|first: char| first.is_ascii_lowercase())
+        && written.bytes().all(|byte| byte.is_ascii_alphanumeric());
+    let is_name = is_word && !token.is_reserved() && !token.is_closer() && token != Fail;
+    is_name
+        && match next {
+            Some(Assign | AddAssign | SubAssign | MulAssign | DivAssign | RemAssign | Dot) => true,
+            // As in `advance [1s, 2s][index]`.
+            Some(LeftBracket) => token != Advance,
+            _ => false,
+        }
 }
 
 impl Level {

@@ -66,7 +66,7 @@ pub(crate) fn lex(text: &str) -> Lexed<'_> {
     }
     let balanced = balance(raw, &mut lexed);
     lexed.tokens = separate(balanced);
-    contextual::mark_names(&mut lexed.tokens);
+    contextual::mark_names(text, &mut lexed.tokens);
     lexed
 }
 

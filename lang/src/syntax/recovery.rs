@@ -44,14 +44,15 @@ impl<'s> Builder<'s> {
             (token, span, expected) = (Some(variant), at, vec!["upper"]);
         }
         if skipped == Skipped::Step
-            && expected == ["(", "."]
+            && expected.contains(&"(")
+            && expected.contains(&"+=")
             && let Some(&(start, name, end)) = self.lexed.tokens[..self
                 .lexed
                 .tokens
                 .partition_point(|it| it.0 < span.start as usize)]
                 .last()
         {
-            // A name that is not called is more likely a misspelt step.
+            // A name that is neither called nor changed is more likely a misspelt step.
             (token, span, expected) = (Some(name), self.span(start, end), vec!["start", "expect"]);
         }
         let found = match token {

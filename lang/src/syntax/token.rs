@@ -147,6 +147,10 @@ pub(crate) enum Token<'s> {
     /// Likewise `setup`, and `error` after `expect`.
     Setup,
     Error,
+    /// Likewise `skip` at the start of a step, and `all` and `until` after it.
+    Skip,
+    All,
+    Until,
     #[token("volatile")]
     Volatile,
     #[token("timer")]

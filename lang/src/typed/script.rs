@@ -44,6 +44,24 @@ pub struct Assertion {
     pub sides: Option<ProbeId>,
 }
 
+#[derive(Clone, Debug)]
+pub struct Assignment {
+    /// Gives the value of `declared`, if there is one, and then those of `changed`.
+    pub probe: ProbeId,
+    pub declared: Option<String>,
+    pub changed: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+pub struct Branch {
+    pub span: Span,
+    /// Gives the values of `bound` if the conditions hold, and sends nothing otherwise.
+    pub probe: ProbeId,
+    /// The variables in the patterns of `if let`.
+    pub bound: Vec<String>,
+    pub steps: Vec<Step>,
+}
+
 #[derive(Debug)]
 pub struct Setup {
     pub name: String,
@@ -61,13 +79,25 @@ pub enum Action {
     Expect(Expected, Option<String>),
     ExpectUnordered(Vec<Expected>),
     ExpectNothing,
+    SkipAll,
+    /// Discards the waiting outputs that match.
+    Skip(Expected),
+    /// Discards the waiting outputs before the first one that matches.
+    SkipUntil(Expected),
     /// The step before has failed with this code, and the error contains this text.
     ExpectError(Option<ErrorCode>, String),
     /// In microseconds.
     Advance(Operand<u64>),
     Assert(Assertion),
     Debug(ProbeId),
-    Let(String, ProbeId),
+    /// A `let` that does not depend on the state. The probe drops the value, and the probes that need it compute it again.
+    Evaluate(String, ProbeId),
+    /// Any other `let` or `var`, an assignment, or the call of a function.
+    Assign(Assignment),
+    /// A `let` that calls a function which a test cannot call, with the reason.
+    Refuse(String),
+    /// The branches, and the steps after the last `else`.
+    If(Vec<Branch>, Vec<Step>),
     /// The probe gives a list with a record of variables for each turn.
     For(ProbeId, Vec<Step>),
     /// The probe gives the arguments. The variable, if any, gets the result.

@@ -119,6 +119,8 @@ pub(crate) struct Module {
     pub(crate) invariants: Vec<Probe>,
     pub(crate) tests: Vec<Test>,
     pub(crate) probes: Vec<TestProbe>,
+    /// For each probe, the variables of its test that it uses.
+    pub(crate) probe_uses: Vec<Vec<String>>,
     /// The hidden messages of the probes, which are numbered after [`Module::messages`].
     pub(crate) probe_messages: Vec<TypeId>,
 }

@@ -49,7 +49,7 @@ pub(crate) fn head(visitor: &mut dyn Visitor, statement: &Statement) {
     }
 }
 
-fn statement(visitor: &mut dyn Visitor, statement: &Statement) {
+pub(crate) fn statement(visitor: &mut dyn Visitor, statement: &Statement) {
     visitor.statement(statement);
     match &statement.kind {
         StatementKind::Let { value, .. }

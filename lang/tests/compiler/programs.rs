@@ -98,3 +98,14 @@ fn operations_that_cannot_be_done_fail_with_their_codes() {
         assert!(error.contains(&expected), "{body}: {error}");
     }
 }
+
+#[test]
+fn a_released_test_case_runs_a_let_that_no_step_uses() {
+    let text = "test \"t\" {\n    let zero = 0\n    let _ = 1 / zero\n}\n";
+    let compiled = pasc_lang::compile_tests(&SourceFile::new("let.pasc", text)).unwrap();
+    let failure = run(&compiled.program, &compiled.tests[0]).unwrap_err();
+    assert!(
+        failure.starts_with("line 3: ") && failure.contains("R02"),
+        "{failure}"
+    );
+}

@@ -280,3 +280,16 @@ test "old" from migration 1 with price = 5 { assert (true, "both") }
     assert_eq!(parsed.diagnostics, []);
     insta::assert_snapshot!("released_tree", pasc_lang::dump_tree(&parsed.program));
 }
+
+#[test]
+fn the_released_tree_holds_variables_branches_and_skips_as_lets() {
+    let text = r#"test "t" {
+    var n = 1
+    var answer = expect Gone
+    if n > 0 { n += 1 } else if let some(m) = found { skip all } else { skip Gone; skip until Ask }
+}
+"#;
+    let parsed = pasc_lang::parse(&SourceFile::new("later.pasc", text));
+    assert_eq!(parsed.diagnostics, []);
+    insta::assert_snapshot!("released_steps", pasc_lang::dump_tree(&parsed.program));
+}

@@ -1,6 +1,6 @@
 //! `assert` in a test, and the probe that explains why it fails.
 
-use super::probes::Variable;
+use super::variables::Variable;
 use crate::check::checker::Checker;
 use crate::syntax::ast::{self, BinaryOperator};
 use crate::typed::script::{Assertion, ProbeId};
@@ -26,10 +26,7 @@ impl Checker<'_> {
         let draft = self.begin_probe(variables, condition.span)?;
         let holds = self.expr_of(condition, self.names.basic.bool)?;
         Some(Assertion {
-            probe: match draft.input {
-                None => self.end_probe("assert", draft, Some(holds))?,
-                Some(_) => self.end_with_values("assert", draft, vec![holds])?,
-            },
+            probe: self.end_probe("assert", draft, Some(holds))?,
             text: self.source.slice(condition.span).to_string(),
             message: match message {
                 Some(it) => {

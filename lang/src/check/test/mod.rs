@@ -1,9 +1,11 @@
 //! Tests and setups, which become scripts and their probes.
 
 mod assertion;
+mod blocks;
 mod probes;
 mod setups;
 mod steps;
+mod variables;
 
 use std::collections::BTreeMap;
 
@@ -21,6 +23,8 @@ use crate::typed::*;
 #[derive(Default)]
 pub(super) struct Tests {
     pub(super) probes: Vec<TestProbe>,
+    /// For each probe, the variables of its test that it uses.
+    pub(super) uses: Vec<Vec<String>>,
     pub(super) messages: Vec<TypeId>,
     /// By the span of their names; `None` after an error.
     setups: BTreeMap<Span, Option<setups::Checked>>,
@@ -28,16 +32,50 @@ pub(super) struct Tests {
     open_setups: Vec<Span>,
     /// The values of `let` steps that are taken not to depend on the state.
     stateless: Vec<Span>,
-    /// The calls in them that turn out to read it. If there are any, the program is checked a second time.
-    pub(super) stateful_calls: Vec<Span>,
+    pub(super) calls: LetCalls,
+}
+
+/// The calls in `let` steps whose effects, which are known only at the end, change how the step runs. If there are any, the
+/// program is checked a second time.
+#[derive(Default)]
+pub(super) struct LetCalls {
+    /// The calls that read the state.
+    stateful: Vec<Span>,
+    /// The calls that a test cannot make, with the reason.
+    refused: Vec<(Span, String)>,
+}
+
+impl LetCalls {
+    pub(super) fn is_empty(&self) -> bool {
+        self.stateful.is_empty() && self.refused.is_empty()
+    }
 }
 
 impl Tests {
     /// Returns whether the call is part of a `let` step.
     pub(super) fn note_stateful_call(&mut self, call: Span) -> bool {
-        let is_in_let = self.stateless.iter().any(|it| it.to(call) == *it);
-        self.stateful_calls.extend(is_in_let.then_some(call));
+        let is_in_let = self.is_in_stateless_let(call);
+        self.calls.stateful.extend(is_in_let.then_some(call));
         is_in_let
+    }
+
+    /// Returns whether the call is part of a `let` step, which then fails its test. It cannot be a compile error, because
+    /// programs with such a `let` at the end of a test have always compiled.
+    pub(super) fn note_refused_call(&mut self, call: Span, reason: &str) -> bool {
+        let is_in_let = self.is_in_stateless_let(call);
+        if is_in_let {
+            self.calls.refused.push((call, reason.to_owned()));
+        }
+        is_in_let
+    }
+
+    fn is_in_stateless_let(&self, call: Span) -> bool {
+        self.stateless.iter().any(|step| step.to(call) == *step)
+    }
+
+    fn truncate_probes(&mut self, count: usize) {
+        self.probes.truncate(count);
+        self.uses.truncate(count);
     }
 }
 
@@ -58,7 +96,7 @@ impl Checker<'_> {
         let is_joined = self.extras.joint && module.is_wanted;
         if !module.name.is_empty() && !is_joined {
             out.truncate(count);
-            self.tests.probes.truncate(probes);
+            self.tests.truncate_probes(probes);
             self.tests.setups = setups;
         }
     }

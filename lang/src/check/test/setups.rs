@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use pasc_vm::types::TypeId;
 
-use super::probes::Variable;
+use super::variables::Variable;
 use crate::check::checker::{Checker, all};
 use crate::check::scope::{Region, Scope};
 use crate::diagnostics::{Diagnostic, codes};
@@ -74,9 +74,7 @@ impl<'a> Checker<'a> {
         else {
             return None;
         };
-        let Some((module, setup)) = self.called_setup(call) else {
-            return self.unknown_setup(name);
-        };
+        let (module, setup) = self.called_setup(call)?;
         let Checked {
             script,
             parameters,
@@ -119,7 +117,7 @@ impl<'a> Checker<'a> {
         ))
     }
 
-    fn unknown_setup<T>(&mut self, name: &ast::Name) -> Option<T> {
+    pub(super) fn unknown_setup<T>(&mut self, name: &ast::Name) -> Option<T> {
         let mut modules = self.names.modules.iter().map(|it| it.name);
         let owner = modules.find(|it| self.setups_of(it).any(|it| it.name.text == name.text));
         let known = Vec::from_iter(
@@ -132,8 +130,7 @@ impl<'a> Checker<'a> {
                 self.names
                     .near(&name.text, known.iter().map(String::as_str))
             });
-        let usual =
-            "a step can call only `debug` or a `setup`; call a function in `assert` or `let`";
+        let usual = "a step can call `debug`, a `setup` or a function of the program";
         let hint = hint.unwrap_or(usual.to_string());
         let message = format!("there is no setup `{}`", name.text);
         self.reject(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).hint(hint))
@@ -171,7 +168,7 @@ impl<'a> Checker<'a> {
             names
                 .clone()
                 .zip(&parameters)
-                .map(|(name, ty)| Variable::Held(name, *ty)),
+                .map(|(name, ty)| Variable::held(name, *ty)),
         );
         let returned = match (&setup.result, setup.steps.last().map(|it| &it.kind)) {
             (None, _) => None,

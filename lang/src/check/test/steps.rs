@@ -1,17 +1,15 @@
-//! The steps of tests, setups and their loops.
+//! The steps of tests and setups.
 
 use pasc_vm::Value;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::natives::Native;
-use pasc_vm::types::Type;
 
-use super::probes::Variable;
+use super::variables::Variable;
 use crate::check::checker::{Checker, all};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{self, StepKind};
 use crate::typed::script::{Action, Expected, Operand, Step};
-use crate::typed::*;
 
 impl Checker<'_> {
     /// Checks steps, and adds the variables that they declare.
@@ -20,37 +18,12 @@ impl Checker<'_> {
         steps: &'t [ast::Step],
         variables: &mut Vec<Variable<'t>>,
     ) -> Option<Vec<Step>> {
-        let mut checked = Vec::new();
-        for &ast::Step {
-            kind: ref step,
-            span,
-        } in steps
-        {
-            let declared = match step {
-                StepKind::Let(it) => self.let_step(it, variables, span),
-                StepKind::Bind(name, message, to) => {
-                    self.bind_step(name, (message, to.as_ref()), variables, span)
-                }
-                _ => {
-                    checked.push(
-                        self.step(step, variables, span)
-                            .map(|action| Step { span, action }),
-                    );
-                    continue;
-                }
-            };
-            match declared {
-                Some((variable, action)) => {
-                    variables.push(variable);
-                    checked.extend(action.map(|action| Some(Step { span, action })));
-                }
-                None => {
-                    variables.push(Variable::Wrong);
-                    checked.push(None);
-                }
-            }
-        }
-        all(checked)
+        let checked = steps.iter().map(|step| {
+            let span = step.span;
+            let action = self.step(&step.kind, variables, span)?;
+            Some(Step { span, action })
+        });
+        all(checked.collect())
     }
 
     fn step<'t>(
@@ -76,6 +49,13 @@ impl Checker<'_> {
                 Action::ExpectUnordered(all(messages.collect())?)
             }
             StepKind::ExpectNothing => Action::ExpectNothing,
+            StepKind::SkipAll => Action::SkipAll,
+            StepKind::Skip(message, to) => {
+                Action::Skip(self.addressed((message, to.as_ref()), true, variables, span)?)
+            }
+            StepKind::SkipUntil(message, to) => {
+                Action::SkipUntil(self.addressed((message, to.as_ref()), true, variables, span)?)
+            }
             StepKind::Advance(delay) => Action::Advance(self.delay(delay, variables)?),
             StepKind::Assert(it) => Action::Assert(self.assert_step(it, variables)?),
             StepKind::ExpectError { code, text, .. } => {
@@ -93,100 +73,76 @@ impl Checker<'_> {
                 Action::ExpectError(known, text.to_string())
             }
             StepKind::For(clause, body) => self.for_step(clause, body, variables, span)?,
-            StepKind::Call(call) => match self.debugged(call) {
-                Some(values) => {
-                    let mut draft = self.begin_probe(variables, span)?;
-                    self.debug(values, span, &mut draft.statements)?;
-                    Action::Debug(self.end_probe("debug", draft, None)?)
-                }
-                None => self.call_step(call, None, variables)?.0,
-            },
+            StepKind::If(branches, otherwise) => self.if_step(branches, otherwise, variables)?,
+            StepKind::Call(call) => self.call_as_step(call, variables)?,
             StepKind::Return(_) => {
                 let message = "only a setup with a result type, such as `-> int`, can `return`, and only in its last step";
                 return self.reject(Diagnostic::new(&codes::MISMATCH, span, message));
             }
-            StepKind::Bind(..) | StepKind::Let(_) | StepKind::Error => return None,
+            StepKind::Let(declared) => {
+                let checked = self.let_step(declared, variables, span);
+                Variable::add(variables, checked)?
+            }
+            StepKind::Bind {
+                changeable,
+                name,
+                message,
+                to,
+            } => {
+                let expected = self.addressed((message, to.as_ref()), true, variables, span);
+                let checked = expected.and_then(|expected| {
+                    let variable = Variable::Held {
+                        name: name.clone(),
+                        ty: self.message(&message.name)?.1?,
+                        changeable: *changeable,
+                    };
+                    Some((variable, Action::Expect(expected, Some(name.text.clone()))))
+                });
+                Variable::add(variables, checked)?
+            }
+            StepKind::Assign(statement) => {
+                let draft = self.begin_probe(variables, span)?;
+                self.statement_step("assignment", statement, draft)?
+            }
+            StepKind::Error => return None,
         })
     }
 
-    fn let_step<'t>(
-        &mut self,
-        declared: &'t ast::TestLet,
-        variables: &[Variable],
-        span: Span,
-    ) -> Option<(Variable<'t>, Option<Action>)> {
-        let ast::TestLet {
-            name,
-            value: written,
-            ..
-        } = declared;
-        if self.called_setup(written).is_some() {
-            let (action, ty) = self.call_step(written, Some(declared), variables)?;
-            return Some((Variable::Held(name.clone(), ty?), Some(action)));
+    /// A step that is only a call.
+    fn call_as_step(&mut self, call: &ast::Expr, variables: &[Variable]) -> Option<Action> {
+        if let Some(values) = self.debugged(call) {
+            let mut draft = self.begin_probe(variables, call.span)?;
+            self.debug(values, call.span, &mut draft.statements)?;
+            return Some(Action::Debug(self.end_probe("debug", draft, None)?));
         }
-        let draft = self.begin_probe(variables, span)?;
-        let value = self.let_value(declared)?;
-        if let Some(local) = self.declare(name, Some(value.ty), false) {
-            self.scope.locals[local.0].used = true;
+        if self.called_setup(call).is_some() {
+            return Some(self.call_step(call, None, variables)?.0);
         }
-        let mut stateful_calls = self.tests.stateful_calls.iter();
-        if !self.scope.effects.reads && !stateful_calls.any(|it| span.to(*it) == span) {
-            self.tests.stateless.push(span);
-            return Some((Variable::Computed(declared), None));
+        let draft = self.begin_probe(variables, call.span)?;
+        if let Some(name) = self.unknown_callee(call) {
+            return self.unknown_setup(name);
         }
-        let variable = Variable::Held(name.clone(), value.ty);
-        let probe = self.end_with_values("let", draft, vec![value])?;
-        Some((variable, Some(Action::Let(name.text.clone(), probe))))
+        let statement = ast::Statement {
+            kind: ast::StatementKind::Expr(call.clone()),
+            span: call.span,
+            depth: call.depth,
+        };
+        self.statement_step("call", &statement, draft)
     }
 
-    fn bind_step<'t>(
-        &mut self,
-        name: &ast::Name,
-        expected: (&ast::Literal, Option<&ast::Expr>),
-        variables: &[Variable],
-        span: Span,
-    ) -> Option<(Variable<'t>, Option<Action>)> {
-        let action = Action::Expect(
-            self.addressed(expected, true, variables, span)?,
-            Some(name.text.clone()),
-        );
-        Some((
-            Variable::Held(name.clone(), self.message(&expected.0.name)?.1?),
-            Some(action),
-        ))
-    }
-
-    fn for_step<'t>(
-        &mut self,
-        clause: &ast::ForClause,
-        body: &'t [ast::Step],
-        variables: &mut Vec<Variable<'t>>,
-        span: Span,
-    ) -> Option<Action> {
-        let draft = self.begin_probe(variables, span)?;
-        let (outer, visible) = (variables.len(), self.scope.visible.len());
-        let clause = self.clause(clause)?;
-        // A list cannot hold records without fields.
-        let mut fields = vec![("_".to_string(), self.names.basic.int)];
-        let mut values = vec![self.number(0, span)];
-        for local in self.scope.visible.split_off(visible) {
-            let known = &mut self.scope.locals[local.0];
-            known.used = true;
-            if !known.is_hidden() {
-                let (text, ty, span) = (known.name.clone(), known.ty?, known.span);
-                fields.push((text.clone(), ty));
-                values.push(Expr::local(local, ty, span));
-                variables.push(Variable::Held(ast::Name { text, span }, ty));
+    /// The name in a call, unless it stands for a declared function or a method.
+    fn unknown_callee<'e>(&self, call: &'e ast::Expr) -> Option<&'e ast::Name> {
+        let (name, function) = match &call.kind {
+            ast::ExprKind::Call(name, _) => {
+                (name, self.names.callee(&self.functions.module, &name.text))
             }
-        }
-        let element = self.hidden_record("test turn", fields, span)?;
-        let item = Expr::new(ExprKind::Record(values), element, span).into();
-        let list = self.names.intern(Type::List { element }, span)?;
-        let turns = Expr::new(ExprKind::ListComprehension { item, clause }, list, span);
-        let probe = self.end_with_values("for", draft, vec![turns]);
-        let body = self.steps(body, variables);
-        variables.truncate(outer);
-        Some(Action::For(probe?, body?))
+            ast::ExprKind::Method(base, name, _) => {
+                let (_, module) = self.module_before(base)?;
+                (name, self.names.function(module, &name.text))
+            }
+            _ => return None,
+        };
+        function.is_none().then_some(name)
     }
 
     /// A message with its sender or receiver. A partial one may leave out fields.
@@ -205,13 +161,13 @@ impl Checker<'_> {
             );
             draft.statements.push(self.send_to_self(sent, span));
             let probe = self.end_probe(&literal.name.text, draft, None)?;
-            let unused = self
-                .tests
-                .probes
-                .pop_if(|_| is_partial && fields.is_empty());
+            let is_needed = !is_partial || !fields.is_empty();
+            if !is_needed {
+                self.tests.truncate_probes(probe.0 as usize);
+            }
             Some(Expected {
                 message,
-                probe: unused.is_none().then_some(probe),
+                probe: is_needed.then_some(probe),
                 fields,
                 to: None,
             })

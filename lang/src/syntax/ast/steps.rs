@@ -37,9 +37,22 @@ pub struct Step {
     pub span: Span,
 }
 
+/// `if conditions { steps }`, also after `else`.
+#[derive(Clone, Debug)]
+pub struct Branch {
+    /// The place of `if` and the conditions.
+    pub head: Span,
+    /// The conditions, joined by `and`.
+    pub conditions: Vec<Condition>,
+    /// What happens if they all hold.
+    pub steps: Vec<Step>,
+}
+
 /// `let name: type = value` in a test.
 #[derive(Clone, Debug)]
 pub struct TestLet {
+    /// It is written with `var`.
+    pub changeable: bool,
     /// The name.
     pub name: Name,
     /// The type of the value, if written.
@@ -71,14 +84,31 @@ pub enum StepKind {
     ExpectUnordered(Vec<(Literal, Option<Expr>)>),
     /// `expect nothing`
     ExpectNothing,
-    /// `let name: type = value`
+    /// `skip all`
+    SkipAll,
+    /// `skip Message { some fields } to address`
+    Skip(Literal, Option<Expr>),
+    /// `skip until Message { some fields } to address`
+    SkipUntil(Literal, Option<Expr>),
+    /// `let name: type = value`, or the same with `var`
     Let(TestLet),
+    /// `place = value`, or the same with an operator such as `+=`
+    Assign(Statement),
     /// `advance duration`
     Advance(Expr),
     /// `assert condition, message`
     Assert(Assertion),
     /// `let name = expect Message { some fields } to address`
-    Bind(Name, Literal, Option<Expr>),
+    Bind {
+        /// It is written with `var`.
+        changeable: bool,
+        /// The variable that gets the message.
+        name: Name,
+        /// The message with the fields that matter.
+        message: Literal,
+        /// Whom it goes to.
+        to: Option<Expr>,
+    },
     /// `expect error CODE "text"`
     ExpectError {
         /// The place of the two keywords.
@@ -90,7 +120,9 @@ pub enum StepKind {
     },
     /// `for first, second in source { steps }`. The span of the step ends before the brace.
     For(Box<ForClause>, Vec<Step>),
-    /// `debug(…)`, or the call of a setup
+    /// The branches of an `if`, and the steps after its last `else`. The span of the step ends before the first brace.
+    If(Vec<Branch>, Vec<Step>),
+    /// `debug(…)`, or the call of a setup, function or method
     Call(Expr),
     /// `return value`
     Return(Expr),

@@ -86,7 +86,6 @@ structs! {
     Timer { volatile, name, key }
     Handler { event, binding, guard, body }
     Invariant { title, body }
-    TestLet { name, ty, value }
     Type { form, name, arguments, span, depth }
     Block { statements, span, depth }
     Statement { kind, span, depth }

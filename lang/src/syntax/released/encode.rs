@@ -169,9 +169,56 @@ fn steps(steps: Vec<own::Step>) -> Vec<Step> {
     steps.into_iter().flat_map(step).collect()
 }
 
+fn tagged(tag: &str, value: Expr) -> StepKind {
+    let_step(name(tag, value.span), None, value)
+}
+
+/// The value of a `var` is wrapped in a call.
+fn variable(changeable: bool, declared: Name, ty: Option<Type>, mut value: Expr) -> StepKind {
+    if changeable {
+        value = call(name("changeable value", value.span), vec![value]);
+    }
+    let_step(declared, ty, value)
+}
+
+fn expected(message: own::Literal, to: Option<own::Expr>) -> Expr {
+    let span = message.span;
+    let mut parts = vec![leaf(ExprKind::Literal(message.convert()), span)];
+    parts.extend(to.convert());
+    call(name("expected message", span), parts)
+}
+
+/// An `if` with one statement.
+fn guarded(conditions: Vec<Condition>, statement: Statement) -> Expr {
+    let span = statement.span;
+    let block = Block {
+        depth: statement.depth,
+        statements: vec![statement],
+        span,
+    };
+    let value = If {
+        arms: vec![(conditions, block)],
+        otherwise: None,
+    };
+    leaf(ExprKind::If(value.into()), span)
+}
+
+/// The head of a branch, which counts the steps of its body, and these steps. An `else` has no conditions.
+fn branch(tag: &str, branch: own::Branch) -> Vec<Step> {
+    let span = branch.head;
+    let mut body = steps(branch.steps);
+    let count = Statement {
+        kind: StatementKind::Expr(leaf(ExprKind::Int(body.len() as u64), span)),
+        span,
+        depth: 1,
+    };
+    let kind = tagged(tag, guarded(branch.conditions.convert(), count));
+    body.insert(0, Step { kind, span });
+    body
+}
+
 /// Later kinds of steps become a `let`. That of a loop counts the steps of the body, which follow it.
 fn step(own::Step { kind, span }: own::Step) -> Vec<Step> {
-    let tagged = |tag, value: Expr| let_step(name(tag, value.span), None, value);
     let mut body = Vec::new();
     let kind = match kind {
         own::StepKind::Start => StepKind::Start,
@@ -185,16 +232,39 @@ fn step(own::Step { kind, span }: own::Step) -> Vec<Step> {
         },
         own::StepKind::ExpectUnordered(all) => StepKind::ExpectUnordered(all.convert()),
         own::StepKind::ExpectNothing => StepKind::ExpectNothing,
-        own::StepKind::Let(it) => StepKind::Let(it.convert()),
+        own::StepKind::SkipAll => tagged("skipped messages", leaf(ExprKind::Bool(true), span)),
+        own::StepKind::Skip(message, to) => tagged("skipped messages", expected(message, to)),
+        own::StepKind::SkipUntil(message, to) => tagged("skipped until", expected(message, to)),
+        own::StepKind::Let(declared) => variable(
+            declared.changeable,
+            declared.name,
+            declared.ty.convert(),
+            declared.value.convert(),
+        ),
+        own::StepKind::Assign(statement) => tagged(
+            "assignment as step",
+            guarded(Vec::new(), statement.convert()),
+        ),
+        own::StepKind::If(mut branches, otherwise) => {
+            branches.extend((!otherwise.is_empty()).then(|| own::Branch {
+                head: otherwise[0].span,
+                conditions: Vec::new(),
+                steps: otherwise,
+            }));
+            let tags = std::iter::once("first branch").chain(std::iter::repeat("next branch"));
+            return (tags.zip(branches))
+                .flat_map(|(tag, next)| branch(tag, next))
+                .collect();
+        }
         own::StepKind::Advance(delay) => StepKind::Advance(delay.convert()),
         own::StepKind::Assert(it) => StepKind::Assert(it.convert()),
         own::StepKind::Error => StepKind::Error,
-        own::StepKind::Bind(bound, message, to) => {
-            let span = message.span;
-            let mut parts = vec![leaf(ExprKind::Literal(message.convert()), span)];
-            parts.extend(to.convert());
-            let_step(bound, None, call(name("expected message", span), parts))
-        }
+        own::StepKind::Bind {
+            changeable,
+            name,
+            message,
+            to,
+        } => variable(changeable, name, None, expected(message, to)),
         own::StepKind::ExpectError { head, code, text } => {
             let text = leaf(ExprKind::Text(text), head);
             let error = call(code.unwrap_or(name("", head)), vec![text]);

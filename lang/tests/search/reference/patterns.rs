@@ -80,17 +80,25 @@ impl<'p> Evaluator<'p> {
         block: &'p Block,
     ) -> Result<Option<Value>> {
         self.scoped(|this| {
-            for condition in conditions {
-                let holds = match condition {
-                    Condition::Holds(condition) => this.holds(Some(condition))?,
-                    Condition::Matches(pattern, subject) => this.bind(pattern, subject)?,
-                };
-                if !holds {
-                    return Ok(None);
-                }
+            if !this.all_hold(conditions)? {
+                return Ok(None);
             }
             this.block(block).map(Some)
         })
+    }
+
+    /// Declares the variables of the patterns.
+    pub(super) fn all_hold(&mut self, conditions: &'p [Condition]) -> Result<bool> {
+        for condition in conditions {
+            let holds = match condition {
+                Condition::Holds(condition) => self.holds(Some(condition))?,
+                Condition::Matches(pattern, subject) => self.bind(pattern, subject)?,
+            };
+            if !holds {
+                return Ok(false);
+            }
+        }
+        Ok(true)
     }
 
     pub(super) fn branch(&mut self, branch: &'p If) -> Result {

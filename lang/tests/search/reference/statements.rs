@@ -39,7 +39,7 @@ impl<'p> Evaluator<'p> {
             .map_or(Ok(Value::Nothing), |it| self.block(it))
     }
 
-    fn statement(&mut self, statement: &'p Statement) -> Result {
+    pub(super) fn statement(&mut self, statement: &'p Statement) -> Result {
         self.spend(1)?;
         match &statement.kind {
             StatementKind::Expr(value) | StatementKind::Value(value) => return self.expr(value),

@@ -54,6 +54,8 @@ struct Runner<'p> {
     errors: Vec<(usize, ErrorCode)>,
     /// What the last setup returned.
     returned: Value,
+    /// The names of the variables that were declared with `var`.
+    vars: Vec<&'p str>,
 }
 
 /// Runs all steps, even after one has failed. `budget` is the number of evaluation steps for each input.
@@ -65,6 +67,7 @@ pub(crate) fn run_test(trees: &Trees, test: &Test, own_address: &str, budget: us
         unchecked: Vec::new(),
         errors: Vec::new(),
         returned: Value::Nothing,
+        vars: Vec::new(),
     };
     if let Err(Stop::Unspecified(reason)) = runner.run(test) {
         runner.transcript.unspecified.push(reason);
@@ -96,16 +99,26 @@ impl<'p> Runner<'p> {
 
     /// The steps in a loop or setup count as the `outer` step of the test.
     fn steps(&mut self, steps: &'p [Step], outer: Option<usize>) -> Result<()> {
-        for (number, step) in steps.iter().map(|it| &it.kind).enumerate() {
-            let number = outer.unwrap_or(number);
-            if !matches!(step, StepKind::ExpectError { .. }) {
+        let expects_error = |step: &Step| matches!(step.kind, StepKind::ExpectError { .. });
+        for (index, step) in steps.iter().map(|step| &step.kind).enumerate() {
+            let number = outer.unwrap_or(index);
+            let rest = &steps[index + 1..];
+            if !matches!(step, StepKind::ExpectError { .. } | StepKind::Let(_)) {
                 self.fail_on_errors();
             }
             self.evaluator.steps_left = self.budget;
-            match self.step(number, step) {
+            let result = self.step(number, step);
+            self.receive_vars();
+            match result {
                 Ok(true) => {}
                 // Later steps cannot run without the variable.
-                Err(Stop::Error(_)) if matches!(step, StepKind::Let(_)) => {
+                Err(Stop::Error(_))
+                    if matches!(step, StepKind::Let(_))
+                        && !rest.first().is_some_and(expects_error) =>
+                {
+                    if outer.is_some() || rest.iter().any(expects_error) {
+                        return Err(Stop::Unspecified("a later step may report a failed `let`"));
+                    }
                     self.transcript.failed_step.get_or_insert(number);
                     return Err(Stop::Break);
                 }
@@ -132,19 +145,68 @@ impl<'p> Runner<'p> {
         Ok(())
     }
 
+    /// Between two steps, the value of a `var` passes through a message.
+    fn receive_vars(&mut self) {
+        for (name, local) in &mut self.evaluator.locals {
+            if let Local::Value(value) = local
+                && self.vars.iter().any(|var| std::ptr::eq(*var, *name))
+            {
+                *value = value.received();
+            }
+        }
+    }
+
+    fn declare(&mut self, name: &'p Name, value: Value, changeable: bool) {
+        if changeable && !self.vars.iter().any(|var| std::ptr::eq(*var, &*name.text)) {
+            self.vars.push(&name.text);
+        }
+        self.evaluator
+            .locals
+            .push((&name.text, Local::Value(value)));
+    }
+
+    /// Runs the steps of the first branch whose conditions hold.
+    fn branch(
+        &mut self,
+        number: usize,
+        branches: &'p [Branch],
+        otherwise: &'p [Step],
+    ) -> Result<()> {
+        let outer = self.evaluator.locals.len();
+        let mut chosen = otherwise;
+        for branch in branches {
+            if self.evaluator.all_hold(&branch.conditions)? {
+                chosen = &branch.steps;
+                break;
+            }
+            self.evaluator.locals.truncate(outer);
+        }
+        for (_, local) in &mut self.evaluator.locals[outer..] {
+            if let Local::Value(value) = local {
+                *value = value.received();
+            }
+        }
+        self.steps(chosen, Some(number))?;
+        self.evaluator.locals.truncate(outer);
+        Ok(())
+    }
+
     /// Whether the step succeeds.
     fn step(&mut self, number: usize, step: &'p StepKind) -> Result<bool> {
         match step {
-            StepKind::Bind(name, message, to) => {
+            StepKind::Bind {
+                changeable,
+                name,
+                message,
+                to,
+            } => {
                 let next = self.unchecked.first().map(|it| it.1.received());
                 // Later steps cannot run without the variable.
                 if !self.expect(&[(message, to.as_ref())])? {
                     self.transcript.failed_step.get_or_insert(number);
                     return Err(Stop::Break);
                 }
-                self.evaluator
-                    .locals
-                    .push((&name.text, Local::Value(next.unwrap())));
+                self.declare(name, next.unwrap(), *changeable);
             }
             // The evaluator knows only the codes of errors.
             StepKind::ExpectError { code, .. } => {
@@ -164,6 +226,22 @@ impl<'p> Runner<'p> {
                     self.steps(body, Some(number))?;
                     self.evaluator.locals.truncate(outer);
                 }
+            }
+            StepKind::If(branches, otherwise) => self.branch(number, branches, otherwise)?,
+            StepKind::Assign(statement) => _ = self.evaluator.statement(statement)?,
+            StepKind::SkipAll => self.unchecked.clear(),
+            StepKind::Skip(message, to) => {
+                let matching = self.matching(message, to.as_ref(), self.unchecked.len())?;
+                for index in matching.into_iter().rev() {
+                    self.unchecked.remove(index);
+                }
+            }
+            StepKind::SkipUntil(message, to) => {
+                let matching = self.matching(message, to.as_ref(), self.unchecked.len())?;
+                let Some(&first) = matching.first() else {
+                    return Ok(false);
+                };
+                self.unchecked.drain(..first);
             }
             StepKind::Call(call) => _ = self.value(number, call)?,
             StepKind::Return(value) => self.returned = self.evaluator.expr(value)?.received(),
@@ -223,8 +301,8 @@ impl<'p> Runner<'p> {
                 self.advance(number, end)
             }
             StepKind::Let(binding) => {
-                let value = Local::Value(self.value(number, &binding.value)?);
-                self.evaluator.locals.push((&binding.name.text, value));
+                let value = self.value(number, &binding.value)?;
+                self.declare(&binding.name, value, binding.changeable);
                 Ok(true)
             }
             StepKind::Assert(condition) => evaluator.holds(Some(condition.parts().0)),
@@ -292,20 +370,31 @@ impl<'p> Runner<'p> {
     /// Whether the next outputs are the expected ones, in any order.
     fn expect(&mut self, expected: &[(&'p Literal, Option<&'p Expr>)]) -> Result<bool> {
         let count = expected.len().min(self.unchecked.len());
-        let outputs: Vec<_> = self.unchecked.drain(..count).collect();
-        let mut candidates = Vec::new();
-        for (literal, to) in expected {
-            let wanted = self.evaluator.record(literal)?;
-            let to = self.evaluator.optional(*to)?;
-            let fits = |(receiver, message): &(Value, Value)| {
-                let mut fields = literal.fields.iter().map(|it| wanted.field(&it.0.text));
-                to.as_ref().is_none_or(|to| to == receiver)
-                    && message.parts().0.name == literal.name.text
-                    && fields.all(|at| message.parts().1[at] == wanted.parts().1[at])
-            };
-            candidates.push((0..count).filter(|at| fits(&outputs[*at])).collect());
-        }
-        Ok(can_assign(&candidates, &[]))
+        let candidates = expected
+            .iter()
+            .map(|(literal, to)| self.matching(literal, *to, count));
+        let candidates = candidates.collect::<Result<Vec<_>>>();
+        self.unchecked.drain(..count);
+        Ok(can_assign(&candidates?, &[]))
+    }
+
+    /// The positions of the outputs that match, among the next `count`.
+    fn matching(
+        &mut self,
+        literal: &'p Literal,
+        to: Option<&'p Expr>,
+        count: usize,
+    ) -> Result<Vec<usize>> {
+        let wanted = self.evaluator.record(literal)?;
+        let to = self.evaluator.optional(to)?;
+        let fits = |(receiver, message): &(Value, Value)| {
+            let fields = literal.fields.iter();
+            let mut fields = fields.map(|(name, _)| wanted.field(&name.text));
+            to.as_ref().is_none_or(|to| to == receiver)
+                && message.parts().0.name == literal.name.text
+                && fields.all(|at| message.parts().1[at] == wanted.parts().1[at])
+        };
+        Ok((0..count).filter(|at| fits(&self.unchecked[*at])).collect())
     }
 }
 

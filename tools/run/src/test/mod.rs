@@ -3,6 +3,7 @@
 //! The machine computes whatever a test computes, in probes that the compiler added. Outputs wait in a queue until
 //! a step expects them. Invariants are checked after the start and after each message.
 
+mod errors;
 mod expect;
 mod probes;
 mod runner;

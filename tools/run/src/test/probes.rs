@@ -12,7 +12,7 @@ use pasc_vm::program::HandlerKind;
 use pasc_vm::types::TypeId;
 
 /// The result and the output of a probe.
-type Probed = (Option<u64>, Vec<u8>);
+pub(super) type Probed = (Option<u64>, Vec<u8>);
 
 fn unusable() -> (Code, String) {
     (
@@ -26,7 +26,13 @@ impl Runner<'_, '_> {
         self.try_probe(probe)?.map_err(broken)
     }
 
-    fn try_probe(&mut self, probe: ProbeId) -> Stepped<Result<Probed, Failure>> {
+    pub(super) fn try_probe(&mut self, probe: ProbeId) -> Stepped<Result<Probed, Failure>> {
+        if let Some(name) = self.missing_variable(probe) {
+            let text = format!(
+                "`{name}` has no value, because the step that declares it had a runtime error"
+            );
+            return Err((Code::Found, text));
+        }
         let (program, handler) = (self.program, self.script.handler(probe));
         let Some(HandlerKind::Message(input)) =
             program.handlers.get(handler.0 as usize).map(|it| it.kind)
@@ -56,21 +62,25 @@ impl Runner<'_, '_> {
     }
 
     pub(super) fn holds(&mut self, probe: ProbeId) -> Stepped<bool> {
-        let (result, output) = match self.try_probe(probe)? {
-            Err(Failure::Error(error)) if self.may_fail && self.error.is_none() => {
-                self.error = Some(error);
-                return Ok(true);
-            }
-            probed => probed.map_err(broken)?,
+        let probed = match &self.deferred {
+            Some(error) if self.may_fail => Err(Failure::Error(error.clone())),
+            _ => self.try_probe(probe)?,
+        };
+        let Some((result, output)) = self.unless_expected(probed)? else {
+            return Ok(true);
         };
         let sent = message::decode(self.program, &output).map(|it| it.1);
         Ok(result == Some(1) || sent == Some(Value::Record(vec![Value::Bool(true)])))
     }
 
     pub(super) fn values(&mut self, probe: ProbeId) -> Stepped<Vec<(TypeId, Value)>> {
-        let Some((ty, Value::Record(values))) =
-            message::decode(self.program, &self.probe(probe)?.1)
-        else {
+        let (_, output) = self.probe(probe)?;
+        self.decode(&output)
+    }
+
+    /// The values that a probe gave.
+    pub(super) fn decode(&self, output: &[u8]) -> Stepped<Vec<(TypeId, Value)>> {
+        let Some((ty, Value::Record(values))) = message::decode(self.program, output) else {
             return Err(unusable());
         };
         Ok(self

@@ -55,6 +55,10 @@ pub(super) struct Runner<'a, 'p> {
     pub(super) may_fail: bool,
     /// The runtime error that it will check.
     pub(super) error: Option<Box<RuntimeError>>,
+    /// The error of a `let` in the current block that a later `assert` reports.
+    pub(super) deferred: Option<Box<RuntimeError>>,
+    /// The variables in scope that have no value, because their `let` failed.
+    pub(super) missing: Vec<&'a str>,
 }
 
 /// The outcome of a step: a text says why it failed.
@@ -91,6 +95,8 @@ impl<'a, 'p> Runner<'a, 'p> {
             turns: 0,
             may_fail: false,
             error: None,
+            deferred: None,
+            missing: Vec::new(),
         };
         runner.check_invariants().map_err(fail(test.line))?;
         let line = |offset| program.debug.line_and_column(offset).0;
@@ -104,7 +110,7 @@ impl<'a, 'p> Runner<'a, 'p> {
         let wanted = self.wanted(expected)?;
         let got = self.waiting.pop_front();
         let compared = expect::compare(self.program, &wanted, got.as_deref());
-        compared.map_err(|text| (Code::Found, text + &self.still_waiting(&wanted)))?;
+        compared.map_err(|text| (Code::Found, text + &self.still_waiting("then", &wanted)))?;
         Ok(got.unwrap_or_default())
     }
 
@@ -114,6 +120,33 @@ impl<'a, 'p> Runner<'a, 'p> {
         };
         let got = expect::describe(self.program, frame);
         Err((Code::Found, format!("expected nothing\n     got {got}")))
+    }
+
+    pub(super) fn skip_all(&mut self) {
+        self.waiting.clear();
+    }
+
+    /// Discards the waiting outputs that match.
+    pub(super) fn skip(&mut self, expected: &'a Expected) -> Stepped {
+        let wanted = self.wanted(expected)?;
+        self.waiting
+            .retain(|output| expect::compare(self.program, &wanted, Some(output)).is_err());
+        Ok(())
+    }
+
+    /// Discards the waiting outputs before the first one that matches.
+    pub(super) fn skip_until(&mut self, expected: &'a Expected) -> Stepped {
+        let wanted = self.wanted(expected)?;
+        let matches =
+            |output: &Vec<u8>| expect::compare(self.program, &wanted, Some(output)).is_ok();
+        let Some(first) = self.waiting.iter().position(matches) else {
+            let shown = expect::shown(self.program, &wanted);
+            let others = self.still_waiting("got", &wanted);
+            let text = format!("expected {shown}\n     got none that matches{others}");
+            return Err((Code::Found, text));
+        };
+        self.waiting.drain(..first);
+        Ok(())
     }
 
     fn wanted(&mut self, expected: &'a Expected) -> Result<expect::Wanted<'a>, (Code, String)> {
@@ -156,8 +189,8 @@ impl<'a, 'p> Runner<'a, 'p> {
         Err((Code::Found, text))
     }
 
-    /// The outputs after the one that was not expected; the one that was may be among them.
-    fn still_waiting(&self, wanted: &expect::Wanted) -> String {
+    /// The waiting outputs, each after `label`. The expected one may be among them.
+    fn still_waiting(&self, label: &str, wanted: &expect::Wanted) -> String {
         let mut text = String::new();
         for (index, output) in self.waiting.iter().enumerate() {
             if index == MAX_WAITING_SHOWN {
@@ -171,7 +204,7 @@ impl<'a, 'p> Runner<'a, 'p> {
             } else {
                 ""
             };
-            text += &format!("\n   = then {shown}{note}");
+            text += &format!("\n   = {label} {shown}{note}");
         }
         text
     }
@@ -235,9 +268,7 @@ impl<'a, 'p> Runner<'a, 'p> {
                 let text = format!("the input was refused: {} {refusal}", refusal.code());
                 return Err((Code::Found, text));
             }
-            Outcome::Failed(error) if self.may_fail && self.error.is_none() => {
-                self.error = Some(error)
-            }
+            Outcome::Failed(error) if self.takes_error() => self.error = Some(error),
             Outcome::Failed(error) => return Err(broken(Failure::Error(error))),
         }
         self.check_invariants()

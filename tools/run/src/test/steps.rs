@@ -1,14 +1,14 @@
-//! Follows the script of a test through its loops and setups, and checks its assertions and expected errors.
+//! Follows the script of a test through its loops, branches and setups, and checks its assertions.
 
+use super::errors::Rest;
 use super::runner::{Runner, Stepped, broken};
 use crate::literal::literal;
 use crate::message;
 use pasc_console::exit::Code;
 use pasc_console::report::grouped;
 use pasc_lang::Span;
-use pasc_lang::testing::{Action, Assertion, Operand, ProbeId, Setup, Step};
+use pasc_lang::testing::{Action, Assertion, Assignment, Branch, Operand, ProbeId, Setup, Step};
 use pasc_vm::Value;
-use pasc_vm::error::ErrorCode;
 use pasc_vm::timer::start_input;
 use pasc_vm::types::Type;
 
@@ -20,22 +20,34 @@ type Followed = Result<(), (Span, (Code, String))>;
 
 impl<'a> Runner<'a, '_> {
     pub(super) fn steps(&mut self, steps: &'a [Step]) -> Followed {
-        // `expect error` after the call of a setup is about the setup's last step.
+        // `expect error` after a loop, an `if` or the call of a setup is about the last step inside.
         let last_may_fail = self.may_fail;
+        let deferred = self.deferred.take();
         for (index, step) in steps.iter().enumerate() {
-            self.may_fail = steps.get(index + 1).map_or(last_may_fail, |it| {
-                matches!(it.action, Action::ExpectError(..))
-            });
+            let rest = Rest {
+                steps: &steps[index + 1..],
+                last_may_fail,
+            };
+            self.may_fail = rest.expects_error();
             let mut span = step.span;
-            self.step(&step.action, &mut span)
+            self.step(&step.action, rest, &mut span)
                 .map_err(|why| (span, why))?;
         }
         self.may_fail = last_may_fail;
+        self.deferred = deferred;
         Ok(())
     }
 
-    /// If a step inside a loop fails, `span` becomes that of the inner step.
-    fn step(&mut self, action: &'a Action, span: &mut Span) -> Stepped {
+    /// The steps of a loop or branch, whose variables end with them.
+    fn block(&mut self, steps: &'a [Step]) -> Followed {
+        let missing = self.missing.len();
+        self.steps(steps)?;
+        self.missing.truncate(missing);
+        Ok(())
+    }
+
+    /// If a step inside a loop or branch fails, `span` becomes that of the inner step.
+    fn step(&mut self, action: &'a Action, rest: Rest, span: &mut Span) -> Stepped {
         match action {
             Action::Start => self.handle(&start_input())?,
             Action::Send(probe, from) => self.send(*probe, from)?,
@@ -58,20 +70,54 @@ impl<'a> Runner<'a, '_> {
             }
             Action::ExpectUnordered(expected) => self.expect_unordered(expected)?,
             Action::ExpectNothing => self.expect_nothing()?,
+            Action::SkipAll => self.skip_all(),
+            Action::Skip(expected) => self.skip(expected)?,
+            Action::SkipUntil(expected) => self.skip_until(expected)?,
             Action::ExpectError(code, text) => self.expect_error(*code, text)?,
             Action::Assert(assertion) => self.assert(assertion)?,
             Action::Debug(probe) => _ = self.probe(*probe)?,
-            Action::Let(name, probe) => {
-                let (_, value) = self.value(*probe)?;
-                self.variables.insert(name, value);
-            }
+            Action::Evaluate(name, probe) => self.evaluate(name, *probe, rest)?,
+            Action::Assign(assignment) => self.assign(assignment)?,
+            Action::Refuse(reason) => return Err((Code::Found, reason.clone())),
             Action::For(probe, body) => self.repeat(*probe, body, span)?,
-            Action::Call(setup, arguments, name) => {
-                let result = self.call(setup, *arguments)?;
-                self.variables.extend(name.as_deref().zip(result));
+            Action::If(branches, otherwise) => {
+                let steps = self.choose(branches, span)?.unwrap_or(otherwise);
+                if let Err((inner, why)) = self.block(steps) {
+                    *span = inner;
+                    return Err(why);
+                }
             }
+            Action::Call(setup, arguments, name) => match (name, self.call(setup, *arguments)?) {
+                (Some(name), Some(result)) => _ = self.variables.insert(name, result),
+                _ => self.missing.extend(name.as_deref()),
+            },
         }
         Ok(())
+    }
+
+    fn assign(&mut self, assignment: &'a Assignment) -> Stepped {
+        let Some(values) = self.try_values(assignment.probe)? else {
+            self.missing.extend(assignment.declared.as_deref());
+            return Ok(());
+        };
+        let names = assignment.declared.iter().chain(&assignment.changed);
+        self.variables.extend(names.map(String::as_str).zip(values));
+        Ok(())
+    }
+
+    /// The steps of the first branch whose conditions hold.
+    fn choose(&mut self, branches: &'a [Branch], span: &mut Span) -> Stepped<Option<&'a [Step]>> {
+        for branch in branches {
+            *span = branch.span;
+            let (_, output) = self.probe(branch.probe)?;
+            if !output.is_empty() {
+                let values = self.decode(&output)?.into_iter().map(|(_, value)| value);
+                let names = branch.bound.iter().map(String::as_str);
+                self.variables.extend(names.zip(values));
+                return Ok(Some(&branch.steps));
+            }
+        }
+        Ok(None)
     }
 
     fn repeat(&mut self, probe: ProbeId, body: &'a [Step], span: &mut Span) -> Stepped {
@@ -108,7 +154,7 @@ impl<'a> Runner<'a, '_> {
                     .clone()
                     .map(|(field, value)| (field.name.as_str(), value.clone())),
             );
-            if let Err((inner, (code, mut text))) = self.steps(body) {
+            if let Err((inner, (code, mut text))) = self.block(body) {
                 text.extend(variables.map(|(field, value)| {
                     format!(
                         "\n   = with {} = {}",
@@ -123,8 +169,11 @@ impl<'a> Runner<'a, '_> {
         Ok(())
     }
 
+    /// Returns the setup's result, unless it has none or an expected error prevents it.
     fn call(&mut self, setup: &'a Setup, arguments: ProbeId) -> Stepped<Option<Value>> {
-        let arguments = self.values(arguments)?.into_iter().map(|it| it.1);
+        let Some(arguments) = self.try_values(arguments)? else {
+            return Ok(None);
+        };
         let own = setup
             .parameters
             .iter()
@@ -132,6 +181,7 @@ impl<'a> Runner<'a, '_> {
             .zip(arguments)
             .collect();
         let outer = std::mem::replace(&mut self.variables, own);
+        let missing = std::mem::take(&mut self.missing);
         if let Err((Span { start, .. }, (code, text))) = self.steps(&setup.steps) {
             let (debug, name) = (&self.program.debug, &setup.name);
             let (file, line, step) = (
@@ -144,32 +194,13 @@ impl<'a> Runner<'a, '_> {
                 format!("{text}\n   = in `{name}` at {file}:{line}: {step}"),
             ));
         }
-        let result = setup.result.map(|it| self.value(it)).transpose()?;
+        let result = match setup.result {
+            Some(probe) => self.try_values(probe)?,
+            None => None,
+        };
         self.variables = outer;
-        Ok(result.map(|it| it.1))
-    }
-
-    fn expect_error(&mut self, code: Option<ErrorCode>, part: &str) -> Stepped {
-        let got = match self.error.take() {
-            Some(error)
-                if code.is_none_or(|it| it == error.code)
-                    && format!("{}: {}", error.code, error.values.join(", ")).contains(part) =>
-            {
-                return Ok(());
-            }
-            Some(error) => error.to_string(),
-            None => "none in the step before".to_owned(),
-        };
-        let code = code.map_or(String::new(), |it| format!(" {}", it.code()));
-        let part = if part.is_empty() {
-            String::new()
-        } else {
-            format!(" with {part:?}")
-        };
-        Err((
-            Code::Found,
-            format!("expected a runtime error{code}{part}\n     got {got}"),
-        ))
+        self.missing = missing;
+        Ok(result.and_then(|mut values| values.pop()))
     }
 
     fn assert(&mut self, assertion: &Assertion) -> Stepped {
