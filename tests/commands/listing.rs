@@ -46,7 +46,7 @@ fn a_changed_handler_is_named_and_shown() {
     change(&project, "    total += m.by\n", "    total += m.by * 2\n");
     let ran = listing(&project, &[]);
     assert_eq!(ran.code, 1, "{}", ran.err);
-    insta::assert_snapshot!(without_identity(&ran.err));
+    insta::assert_snapshot!(ran.err);
     let ran = listing(&project, &["--accept"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(
@@ -126,21 +126,20 @@ fn no_comment_or_blank_line_changes_a_listing() {
     }
 }
 
-/// The lines of a program's listing, without those that only hash the program.
+/// The lines of a program's listing, without the fingerprints of messages.
 fn shown(program: &str) -> Vec<String> {
     let program = pasc_lang::compile(&SourceFile::new("a.pasc", program))
         .unwrap()
         .program;
-    let text = pasc_testing::listing::text(&program);
-    let lines = text.lines().filter(|line| !line.starts_with("identity "));
-    lines
+    let file = pasc_testing::listing::file("a.pasc", &pasc_testing::listing::text(&program));
+    file.lines()
         .map(|line| line.split("; fingerprint").next().unwrap().to_owned())
         .collect()
 }
 
 #[test]
 fn slashes_in_literals_are_not_comments() {
-    let line = r#"if m.n == b'"' { url = "a\"://{m.n}" }"#;
+    let line = r#"url = "a\"://{m.n}" + (b'"' + m.n).to_text()"#;
     let program = format!(
         "message Go {{ n: int }}\nstate {{ url: text }}\non Go(m) {{\n{line} // \"why\"\n}}\n"
     );
@@ -365,18 +364,7 @@ fn a_listing_holds_no_folder_and_is_the_same_from_everywhere() {
         .output()
         .unwrap();
     assert_eq!(inside.status.code(), Some(0));
-    insta::assert_snapshot!(without_identity(&kept));
-}
-
-/// The text with every identity left out: any change of the compiler changes it.
-fn without_identity(text: &str) -> String {
-    let mut parts = text.split("identity ");
-    let mut bare = parts.next().unwrap().to_owned();
-    for part in parts {
-        bare += "identity …";
-        bare += &part[16..];
-    }
-    bare
+    insta::assert_snapshot!(kept);
 }
 
 /// A package around the program, with its tests.

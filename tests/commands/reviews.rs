@@ -336,7 +336,7 @@ fn an_edit_marks_only_what_it_affects() {
         // The instructions would change with every improvement of the compiler.
         let lines = marked(&said)
             .into_iter()
-            .filter(|it| !it[1..].starts_with("          ") && !it.ends_with(" registers"));
+            .filter(|it| !it[1..].starts_with("          "));
         report += &format!("== {new:?}\n");
         report.extend(summaries.chain(lines).flat_map(|it| [it, "\n"]));
     }

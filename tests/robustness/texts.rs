@@ -69,8 +69,9 @@ pub(crate) fn listing(corpus: &Corpus, dice: &mut Dice, tally: &mut Tally) {
     );
     if dice.one_in(3) {
         file = file.replacen(
-            "format 3",
-            dice.pick(&["format 1", "format 2"]).unwrap_or(&""),
+            &format!("format {}", listing::FORMAT),
+            dice.pick(&["format 1", "format 2", "format 3"])
+                .unwrap_or(&""),
             1,
         );
     }

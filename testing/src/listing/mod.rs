@@ -1,28 +1,40 @@
 //! Listings of compiled programs: what a program is on the wire, in its state and in its code, as text
 //! that changes only where the program does.
 //!
-//! This file finds, reads and compares listing files, also those of earlier formats. `docs/learning/reviewing-changes.md#listings` says what
-//! their text promises.
+//! This file finds, reads and compares listing files. `docs/learning/listings.md` says what their text promises.
 
+mod allocations;
+mod code;
+mod distinct;
 mod interface;
-mod stable;
+mod names;
+mod paths;
+#[doc(hidden)]
+pub mod reference;
+mod released;
+mod shapes;
+mod statements;
 mod text;
+mod tokens;
 mod types;
-
-pub use text::text;
+mod values;
 
 use crate::difference::{self, Style};
+use pasc_vm::Program;
 use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
 /// The version of the text below the header.
-pub const FORMAT: u32 = 3;
+pub const FORMAT: u32 = 4;
 
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
-/// The same in the first release.
-const SNAP_DESCRIPTION: &str = "description: pasc snapshot, format ";
+
+/// What comes before each line of source code.
+const SOURCE_MARK: &str = "      | ";
+/// What comes before each instruction.
+const INSTRUCTION_INDENT: &str = "         ";
 
 /// The size of the largest listing file.
 #[doc(hidden)]
@@ -77,20 +89,37 @@ pub fn format(file: &str) -> Option<u32> {
 fn format_of(header: &str) -> Option<u32> {
     let format = header.lines().find_map(|line| {
         line.strip_prefix(DESCRIPTION)
-            .or_else(|| line.strip_prefix(SNAP_DESCRIPTION))
+            .or_else(|| line.strip_prefix(released::SNAP_DESCRIPTION))
     });
     format?.trim().parse().ok()
 }
 
-/// A listing file, in the form of the crate insta: a header between lines of three dashes, and then the [`text`] without its hash
-/// and its positions. `name` is the name of the program's file, without folders.
+/// Describes a program for [`file()`] and [`compare`]. The text has an appendix for comparing listings of earlier formats, so store
+/// the result of [`file()`] and not this text.
+pub fn text(program: &Program) -> String {
+    text::text(program) + &released::appendix(program)
+}
+
+/// A listing file, in the form of the crate insta: a header between lines of three dashes, and then the [`text()`] without its
+/// appendix. `name` is the name of the program's file, without folders.
 pub fn file(name: &str, text: &str) -> String {
     // A name that ended with three dashes would end the header.
-    let name = stable::printable(name).replace("---", "- - -");
-    format!(
-        "---\nsource: {name}\n{DESCRIPTION}{FORMAT}\n---\n{}",
-        stable::text(text)
-    )
+    let name = printable(name).replace("---", "- - -");
+    let (text, _) = released::split_appendix(text);
+    format!("---\nsource: {name}\n{DESCRIPTION}{FORMAT}\n---\n{text}")
+}
+
+/// Escapes the characters that would not be read back as they were written.
+fn printable(line: &str) -> String {
+    let mut out = String::with_capacity(line.len());
+    for character in line.chars() {
+        if character.is_control() || character == '\u{feff}' {
+            out.extend(character.escape_default());
+        } else {
+            out.push(character);
+        }
+    }
+    out
 }
 
 /// What changed between a listing and a program.
@@ -121,59 +150,20 @@ pub fn compare_in(style: Style, file: &str, now: &str) -> Result<Option<Changes>
             "its format is {format}, and this version of pasc writes {FORMAT}"
         ));
     }
-    let kept = match header.contains(SNAP_DESCRIPTION) {
-        true => &with_identity_of(now, kept),
-        false => kept,
+    let kept = kept.trim_end();
+    let now = match released::split_appendix(now) {
+        (now, _) if format == FORMAT => now,
+        (_, appendix) => &released::like(kept, format, appendix),
     };
-    let now = &match format {
-        1 => without(now, |part| {
-            types::is_section(part) || interface::is_section(part)
-        }),
-        2 => without(now, interface::is_section),
-        _ => stable::text(now),
-    };
-    let (kept, now) = (kept.trim_end(), now.trim_end());
-    let [old, new] = [kept, now].map(|text| match format {
-        1 => without_source(text),
-        _ => text.to_owned(),
-    });
-    if old.lines().eq(new.lines()) {
-        return Ok(None);
-    }
+    let now = now.trim_end();
     // Numbers of lines are those of the file.
     let first = header.lines().count() + 3;
     let lines = |text| str::lines(text).collect::<Vec<_>>();
     let found = difference::between_in(style, &lines(kept), &lines(now), first);
     Ok(found.map(|lines| Changes {
-        summary: summary(&sections(&old), &sections(&new)),
+        summary: summary(&sections(kept), &sections(now)),
         lines,
     }))
-}
-
-/// A text without the parts that an earlier format does not have.
-fn without(text: &str, is_new: impl Fn(&str) -> bool) -> String {
-    let parts = text.split("\n\n").filter(|part| !is_new(part));
-    parts.collect::<Vec<_>>().join("\n\n")
-}
-
-/// A text without source lines and excerpts, which depend on comments in format 1.
-fn without_source(text: &str) -> String {
-    let mark = text::SOURCE_MARK.trim_end();
-    let lines = text.lines().filter(|line| !line.starts_with(mark));
-    let lines = lines.map(|line| match line.starts_with(text::INSTRUCTION_INDENT) {
-        true => text::before(line, " ; ").trim_end(),
-        false => line,
-    });
-    lines.collect::<Vec<_>>().join("\n")
-}
-
-/// The old text with the identity of the new one. The first release hashed other tables, so its identities always differ.
-fn with_identity_of(new: &str, old: &str) -> String {
-    let identity = |text| str::lines(text).find(|line| line.starts_with("identity "));
-    match (identity(old), identity(new)) {
-        (Some(before), Some(now)) => old.replacen(before, now, 1),
-        _ => old.to_owned(),
-    }
 }
 
 /// The handlers for one message share a title.
@@ -183,9 +173,7 @@ type Sections<'t> = BTreeMap<String, Vec<&'t str>>;
 fn sections(text: &str) -> Sections<'_> {
     let mut parts = Sections::new();
     for part in text.split("\n\n") {
-        let first = part.lines().next().unwrap_or("");
-        let title = first.split(" ; ").next().unwrap_or("").trim().to_owned();
-        // What is told of the program as a whole changes with every part.
+        let title = released::title(part).to_owned();
         if !title.starts_with("program ") {
             parts.entry(title).or_default().push(part);
         }
@@ -216,7 +204,7 @@ fn summary(kept: &Sections, now: &Sections) -> String {
         let _ = write!(out, "{gap}{word}: {}", titles.join(", "));
     }
     if out.is_empty() {
-        "only its identity, its name or the order of its handlers changed".to_owned()
+        "only its name or the order of its parts changed".to_owned()
     } else {
         out
     }

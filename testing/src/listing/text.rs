@@ -1,195 +1,135 @@
-//! The text of a listing: the disassembly without comments, positions, line numbers and places of constants, so that a
-//! change in one handler shows in that handler alone.
+//! Puts a listing together: the tables, then the handlers and functions, in an order that does not depend on the source.
 
-use super::{interface, types};
+use super::code::Printer;
+use super::types::{self, section};
+use super::{distinct, interface, printable};
 use pasc_vm::Program;
-use pasc_vm::disassemble::disassemble;
-use pasc_vm::program::migrations::FieldMark;
-use std::collections::BTreeMap;
-use std::fmt::Write;
+use pasc_vm::program::{Handler, HandlerKind};
+use std::collections::BTreeSet;
 
-/// What comes before each source line.
-pub(super) const SOURCE_MARK: &str = "      | ";
-/// What comes before each instruction.
-pub(super) const INSTRUCTION_INDENT: &str = "         ";
-
-/// The text of a program.
-pub fn text(program: &Program) -> String {
-    // These marks follow from the source lines, and earlier releases did not have them.
-    let mut program = program.clone();
-    program
-        .lifetime
-        .dropped
-        .retain(|it| !FieldMark::is_entry(it));
+/// The text below the header of a listing file.
+pub(super) fn text(original: &Program) -> String {
+    let mut program = original.clone();
+    program.types = distinct::types(original);
     let program = &program;
-    let listing = disassemble(&without_comments(program));
-    let mut out = String::new();
-    let mut times: BTreeMap<String, u32> = BTreeMap::new();
-    for (index, part) in listing.trim_end().split("\n\n").enumerate() {
-        if part.starts_with("constants\n") {
-            // They stand beside the instructions that use them.
-            continue;
-        }
-        if index > 0 {
-            out.push('\n');
-        }
-        let is_handler = part
-            .lines()
-            .nth(1)
-            .is_some_and(|l| matches!(l, "guard:" | "body:"));
-        if is_handler {
-            if times.is_empty() {
-                out.push_str(&interface::section(program));
-                out.push_str(&types::sections(program));
-            }
-            let title = part.split(" ; ").next().unwrap_or("").trim().to_owned();
-            let time = times.entry(title.clone()).or_default();
-            *time += 1;
-            handler(part, &title, *time, &mut out);
-        } else {
-            out.push_str(part);
-            out.push('\n');
-        }
-        if index == 0 {
-            let _ = writeln!(out, "identity {:016x}", program.identity());
-        }
+    let mut printer = Printer::new(program);
+    let mut handlers = Vec::from_iter(
+        program
+            .handlers
+            .iter()
+            .map(|handler| (title(handler), handler)),
+    );
+    // The sort is stable, so the handlers for one message stay in the order in which they are tried.
+    handlers.sort_by(|left, right| left.0.cmp(&right.0));
+    let handlers = handlers.into_iter().map(|((_, title), handler)| {
+        Vec::from_iter([title].into_iter().chain(printer.handler(handler)))
+    });
+    let handlers = Vec::from_iter(handlers);
+    let functions = BTreeSet::from_iter(
+        program
+            .functions
+            .iter()
+            .map(|function| printer.function(function)),
+    );
+
+    let mut text = format!("program {}\n\n", printable(&program.name));
+    let tables = [
+        ("interface", interface::lines(original)),
+        ("parameters", parameters(program)),
+        (
+            "prebuilt constants",
+            constants(program, &printer.mentioned_constants),
+        ),
+        ("state", state(program)),
+        ("messages", messages(program, original)),
+        ("timers", timers(program)),
+    ];
+    for (title, lines) in tables.into_iter().filter(|(_, lines)| !lines.is_empty()) {
+        text += &section(title, lines.iter().map(|line| printable(line)));
     }
-    out
+    let declarations = types::sections(program, &printer.mentioned_types, types::packing_name);
+    text.extend(declarations.lines().map(|line| printable(line) + "\n"));
+    for part in handlers.iter().chain(&functions) {
+        text.extend(part.iter().map(|line| printable(line) + "\n"));
+        text.push('\n');
+    }
+    text.pop();
+    text
 }
 
-/// The program with spaces in place of the comments in its source, so that all spans stay valid.
-fn without_comments(program: &Program) -> Program {
-    let mut source = String::new();
-    for line in program.debug.source_text.split('\n') {
-        let code = before(line, "//");
-        let _ = writeln!(source, "{code}{}", " ".repeat(line.len() - code.len()));
-    }
-    let mut program = program.clone();
-    // Code that no source stands for has an empty span at the start of the main file, where a comment can come or go.
-    let blank_line = source.len() as u32;
-    for span in program.debug.spans.iter_mut().filter(|span| span.end == 0) {
-        (span.start, span.end) = (blank_line, blank_line);
-    }
-    program.debug.source_text = source;
-    program
-}
-
-/// A line up to the first `mark` outside literals, which never continue on the next line.
-pub(super) fn before<'a>(line: &'a str, mark: &str) -> &'a str {
-    let mut quote = None;
-    let mut characters = line.char_indices();
-    while let Some((at, character)) = characters.next() {
-        match (quote, character) {
-            (None, _) if line[at..].starts_with(mark) => return &line[..at],
-            (None, '"' | '\'') => quote = Some(character),
-            (Some(_), '\\') => _ = characters.next(),
-            (Some(open), _) if open == character => quote = None,
-            _ => {}
-        }
-    }
-    line
-}
-
-/// A handler with positions that count from its own first word.
-fn handler(part: &str, title: &str, time: u32, out: &mut String) {
-    let first = part.lines().find_map(block).unwrap_or(0);
-    for (index, line) in part.lines().enumerate() {
-        if index == 0 && time > 1 {
-            let rest = line.trim_start_matches(title).trim_start();
-            let _ = writeln!(out, "{:<48} {rest}", format!("{title}, number {time}"));
-        } else if let Some(at) = block(line) {
-            let _ = writeln!(out, "b{}:", at - first);
-        } else if line.starts_with("      in ") {
-            // The name of a source file. Moving code to another file does not change the program.
-        } else if let Some((_, source)) = source(line) {
-            if !source.is_empty() {
-                let _ = writeln!(out, "{SOURCE_MARK}{source}");
-            }
-        } else {
-            let line = instruction(line, first);
-            let _ = writeln!(out, "{}", line.trim_end());
-        }
+/// The rank of a handler's kind in a listing, and its title.
+fn title(handler: &Handler) -> (u8, String) {
+    let name = &handler.name;
+    match handler.kind {
+        HandlerKind::Init => (0, "initial state".to_owned()),
+        HandlerKind::Start => (1, "on start".to_owned()),
+        HandlerKind::Upgrade => (2, "on upgrade".to_owned()),
+        HandlerKind::Message(_) => (3, format!("on {name}")),
+        HandlerKind::Timer(_) => (4, format!("on timer {name}")),
+        HandlerKind::Invariant => (5, format!("invariant {name:?}")),
+        HandlerKind::Probe | HandlerKind::Introduction => (6, format!("probe {name:?}")),
     }
 }
 
-/// The position of a block, if the line begins one.
-fn block(line: &str) -> Option<u32> {
-    let rest = line.strip_prefix('b')?;
-    rest.split(':').next()?.parse().ok()
+fn parameters(program: &Program) -> Vec<String> {
+    let parameters = program.params.iter();
+    parameters
+        .map(|parameter| {
+            types::field(
+                program,
+                &parameter.name,
+                parameter.ty,
+                parameter.default.as_ref(),
+            )
+        })
+        .collect()
 }
 
-/// Number and text of a source line, if the line shows one.
-fn source(line: &str) -> Option<(u32, &str)> {
-    let (number, text) = line.split_once(" |")?;
-    Some((number.trim().parse().ok()?, text.trim()))
+/// The prebuilt constants that the code uses. Tests can use others.
+fn constants(program: &Program, used: &BTreeSet<String>) -> Vec<String> {
+    let values = types::defaults(program);
+    let fields = program.types.fields(program.params_record).iter().zip(0..);
+    let fields = fields
+        .skip(program.params.len())
+        .filter(|(field, _)| used.contains(&field.name));
+    let mut lines = Vec::from_iter(fields.map(|(field, index)| {
+        let value = values.get(&(program.params_record, index)).copied();
+        types::field(program, &field.name, field.ty, value)
+    }));
+    lines.sort();
+    lines
 }
 
-/// An instruction without its position, its targets counted from `first`, its constants without their
-/// places. What follows `;` is source text and stays.
-fn instruction(line: &str, first: u32) -> String {
-    let (code, comment) = match line.split_once(" ; ") {
-        Some((code, comment)) => (code, Some(comment)),
-        None => (line, None),
-    };
-    if code.contains('"') && code.starts_with(' ') {
-        return with_text(code, comment);
-    }
-    let mut words: Vec<String> = Vec::new();
-    for (index, word) in code.split_whitespace().enumerate() {
-        let (bare, comma) = match word.strip_suffix(',') {
-            Some(bare) => (bare, ","),
-            None => (word, ""),
-        };
-        let is_position = index == 0 && bare.parse::<u32>().is_ok();
-        let is_place = bare
-            .strip_prefix('@')
-            .is_some_and(|place| place.parse::<u32>().is_ok());
-        let target = bare
-            .strip_prefix('b')
-            .and_then(|target| target.parse::<u32>().ok());
-        match target {
-            _ if is_position => {}
-            _ if is_place && !words.is_empty() => {
-                // The comma belongs to the constant before it.
-                if let Some(last) = words.last_mut() {
-                    last.push_str(comma);
-                }
-            }
-            Some(target) => words.push(format!("b{}{comma}", target.saturating_sub(first))),
-            None => words.push(word.to_owned()),
-        }
-    }
-    let is_title = !code.starts_with(' ');
-    let indent = if is_title { "" } else { INSTRUCTION_INDENT };
-    let text = match words.split_first() {
-        Some((mnemonic, operands)) if !is_title && !operands.is_empty() => {
-            format!("{indent}{mnemonic:<16} {}", operands.join(" "))
-        }
-        _ => format!("{indent}{}", words.join(" ")),
-    };
-    commented(text, comment)
+fn state(program: &Program) -> Vec<String> {
+    let variables = program.types.fields(program.state_record).iter();
+    variables
+        .map(|variable| types::field(program, &variable.name, variable.ty, None))
+        .collect()
 }
 
-/// An instruction with a literal, in which nothing looks like anything else.
-fn with_text(code: &str, comment: Option<&str>) -> String {
-    let code = code
-        .trim_start()
-        .trim_start_matches(|c: char| c.is_ascii_digit());
-    let (mnemonic, operands) = code.trim_start().split_once(' ').unwrap_or((code, ""));
-    let operands = operands.trim();
-    let bare = match operands.rsplit_once(" @") {
-        Some((bare, place)) if place.parse::<u32>().is_ok() => bare,
-        _ => operands,
-    };
-    commented(
-        format!("{INSTRUCTION_INDENT}{mnemonic:<16} {bare}"),
-        comment,
-    )
+/// Renaming a type changes its fingerprint, so those come from the original program.
+fn messages(program: &Program, original: &Program) -> Vec<String> {
+    let mut lines = Vec::from_iter(program.messages.iter().map(|message| {
+        let fields = program.types.fields(message.record).iter();
+        let fields =
+            Vec::from_iter(fields.map(|field| types::field(program, &field.name, field.ty, None)));
+        let text = format!(
+            "{} {{ {} }}",
+            program.types.name(message.record),
+            fields.join(", ")
+        );
+        format!(
+            "{text:<60} ; fingerprint {:016x}",
+            original.types.fingerprint(message.record)
+        )
+    }));
+    lines.sort();
+    lines
 }
 
-fn commented(text: String, comment: Option<&str>) -> String {
-    match comment {
-        Some(comment) => format!("{text:<48} ; {comment}"),
-        None => text,
-    }
+fn timers(program: &Program) -> Vec<String> {
+    let timers = program.timers.iter();
+    timers
+        .map(|timer| format!("{}({})", timer.name, program.types.name(timer.key)))
+        .collect()
 }

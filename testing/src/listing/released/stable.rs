@@ -1,10 +1,10 @@
-//! Turns the text of a program into that of a listing file, without whatever changes when another part of the program does.
+//! Turns the text of format 2 into that of format 3.
 //!
-//! That is the hash of the whole program, the positions of variables and blocks, the order of functions, the count of a message's
-//! handlers, and the constants that only tests use.
+//! Format 3 leaves out the positions of variables and blocks, the order of functions, the count of a message's handlers, and the
+//! constants that only tests use.
 
-use super::interface;
-use super::text::{INSTRUCTION_INDENT, SOURCE_MARK, before};
+use super::text::before;
+use crate::listing::{INSTRUCTION_INDENT, SOURCE_MARK, printable};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A source line stands above each group of its instructions, so a very long one is cut.
@@ -12,23 +12,19 @@ const MAX_SOURCE_CHARS: usize = 240;
 
 pub(super) fn text(text: &str) -> String {
     let parts = Vec::from_iter(text.trim_end().split("\n\n"));
-    let used = BTreeSet::from_iter(text.lines().flat_map(operands));
-    let (mut out, mut functions) = (Vec::new(), Vec::new());
+    let used = BTreeSet::from_iter(
+        text.lines()
+            .flat_map(operands)
+            .map(|operand| before(operand, ".")),
+    );
+    let mut out = Vec::new();
+    let mut functions = Vec::new();
     for part in &parts {
         let (title, lines) = part.split_once('\n').unwrap_or((part, ""));
         match title {
-            _ if title.starts_with("program ") => out.extend(
-                [title.to_owned()]
-                    .into_iter()
-                    .chain(interface::with_routes(&parts)),
-            ),
-            _ if interface::is_section(part) => {}
             "parameters" | "state" => out.push(table(title, lines.lines().map(without_position))),
             "prebuilt constants" => {
-                let is_used = |line: &&str| {
-                    used.iter()
-                        .any(|operand| is_part_of(operand, before(line, ":")))
-                };
+                let is_used = |line: &&str| used.contains(before(line, ":"));
                 let constants =
                     BTreeSet::from_iter(lines.lines().map(without_position).filter(is_used));
                 out.extend((!constants.is_empty()).then(|| table(title, constants.into_iter())));
@@ -48,31 +44,13 @@ pub(super) fn text(text: &str) -> String {
         .collect()
 }
 
-/// Escapes the characters that would not be read back as they were written.
-pub(super) fn printable(line: &str) -> String {
-    let mut out = String::with_capacity(line.len());
-    for character in line.chars() {
-        match character.is_control() || character == '\u{feff}' {
-            true => out.extend(character.escape_default()),
-            false => out.push(character),
-        }
-    }
-    out
-}
-
 fn table<'t>(title: &str, lines: impl Iterator<Item = &'t str>) -> String {
     lines.fold(title.to_owned(), |table, line| table + "\n  " + line)
 }
 
-fn without_position(line: &str) -> &str {
+pub(super) fn without_position(line: &str) -> &str {
     let line = line.trim_start();
     line.split_once(' ').map_or(line, |it| it.1.trim_start())
-}
-
-fn is_part_of(operand: &str, variable: &str) -> bool {
-    operand
-        .strip_prefix(variable)
-        .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
 }
 
 /// The words after the name of an instruction. Any other line has none.
