@@ -141,6 +141,28 @@ fn codes_of_the_machine_are_explained_too() {
 }
 
 #[test]
+fn instructions_and_native_functions_are_explained() {
+    let ran = pasc(&["explain", "load_state"]);
+    assert_eq!((ran.code, ran.err.as_str()), (0, ""));
+    let entry = "# load_state\n\n    dst = load_state from\n\ndst = one word of a state variable\n";
+    assert!(ran.out.starts_with(entry), "{}", ran.out);
+    let both = pasc(&["explain", "byte_at"]).out;
+    for form in [
+        "dst = byte_at src, index",
+        "native byte_at(bytes, int) -> int",
+    ] {
+        assert!(both.contains(form), "{both}");
+    }
+    let ran = pasc(&["explain", "lod_state"]);
+    assert_eq!((ran.code, ran.out.as_str()), (2, ""));
+    assert!(
+        ran.err.contains("did you mean `load_state`?"),
+        "{}",
+        ran.err
+    );
+}
+
+#[test]
 fn an_unknown_code_is_wrong_usage_with_a_near_one() {
     let ran = pasc(&["explain", "E102"]);
     assert_eq!((ran.code, ran.out.as_str()), (2, ""));

@@ -1,26 +1,29 @@
-//! `pasc explain`: what a code means.
+//! `pasc explain`: what a code or an instruction means.
 //!
-//! Codes of the compiler have pages in `docs/errors/`; runtime errors, refusals and traps come from the
-//! machine's tables.
+//! Codes of the compiler have pages in `docs/errors/`; runtime errors, refusals, traps, instructions and native
+//! functions come from the machine's tables.
 
 use crate::load::unloaded::FILE_CODES;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_lang::codes::CODES;
+use pasc_testing::listing::reference;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::error::{ErrorCode, Refusal};
 use pasc_vm::trap::TrapKind;
 use std::fmt::Write;
 
-/// Explain an error or warning code, such as E0102
+/// Explain a code such as E0102, or an instruction such as load_state
 #[derive(Args)]
 pub struct ExplainArgs {
-    /// Code to explain, such as E0102 or R01 [default: list all codes]
+    /// Code to explain, such as E0102 or R01, or the name of an instruction or native function [default: list all codes]
     code: Option<String>,
 }
 
 include!(concat!(env!("OUT_DIR"), "/pages.rs"));
+
+const REFERENCE: &str = "docs/reference/instructions.md";
 
 /// The most columns of a line.
 const WIDTH: usize = 80;
@@ -72,10 +75,11 @@ fn entries() -> Vec<Entry> {
     known.chain(machine).collect()
 }
 
-/// Shows the page of a code, or lists the codes.
+/// Shows the page of a code or an instruction, or lists the codes.
 pub fn explain(args: &ExplainArgs) -> Result<Code, Failed> {
     let text = match &args.code {
-        Some(code) => page(code)?,
+        Some(code) if is_code(code) => page(code)?,
+        Some(name) => instruction_page(name)?,
         None => entries().iter().fold(String::new(), |mut list, code| {
             let _ = writeln!(list, "{:<5}  {}", code.number, code.title);
             list
@@ -83,6 +87,34 @@ pub fn explain(args: &ExplainArgs) -> Result<Code, Failed> {
     };
     print(text)?;
     Ok(Code::Done)
+}
+
+/// A code has at most one letter, and no instruction has so few.
+fn is_code(word: &str) -> bool {
+    word.chars()
+        .filter(|character| character.is_alphabetic())
+        .count()
+        <= 1
+}
+
+/// The entries of the instruction and the native function with this name.
+fn instruction_page(wanted: &str) -> Result<String, Failed> {
+    let mut text = String::new();
+    for entry in reference::entries().filter(|entry| entry.name.eq_ignore_ascii_case(wanted)) {
+        let _ = write!(text, "# {}\n\n    {}\n\n", entry.name, entry.form);
+        wrap(entry.meaning, &mut text);
+        text.push('\n');
+    }
+    if text.is_empty() {
+        let codes = entries();
+        let mut names = Vec::from_iter(codes.iter().map(|code| code.number.as_str()));
+        names.extend(reference::entries().map(|entry| entry.name));
+        let hint = did_you_mean(wanted, names);
+        return Err(Failed::usage(format!(
+            "there is no code or instruction `{wanted}`{hint}\n  `pasc explain` lists all codes, and {REFERENCE} all instructions"
+        )));
+    }
+    Ok(format!("{text}See {REFERENCE} for the notation.\n"))
 }
 
 fn page(wanted: &str) -> Result<String, Failed> {
