@@ -26,7 +26,7 @@ use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::RunArgs;
 use pasc_run::commands;
-use pasc_testing::listing::Extension;
+use pasc_snapshots::listing::Extension;
 use std::process::ExitCode;
 
 /// The commands that a build can leave out, with their Cargo features.

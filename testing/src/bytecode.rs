@@ -1,7 +1,7 @@
 //! `assert_listing!`, and its earlier name `assert_bytecode!`.
 
-use crate::listing::{self, Extension};
 use pasc_lang::{MAX_SOURCE_BYTES, SourceFile};
+use pasc_snapshots::listing::{self, Extension};
 use pasc_traces::bounded::read_text;
 use pasc_vm::Program;
 use std::path::Path;

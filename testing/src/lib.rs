@@ -19,8 +19,7 @@
 
 mod bytecode;
 pub mod difference;
-#[doc(hidden)]
-pub mod expected;
+mod expected;
 pub mod listing;
 pub mod snapshot;
 mod trace;

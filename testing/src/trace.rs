@@ -1,9 +1,9 @@
 //! `assert_trace!`.
 
 use crate::bytecode::{compile_source, source};
-use crate::expected::{Expected, Failure};
 use pasc_compare::{Budgeted, Builds, Effort, Step};
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
+use pasc_snapshots::expected::{Expected, Failure};
 use pasc_traces::{Reader, Record, Whose, jsonl};
 use pasc_vm::process::{Lockstep, Mode, Options, Plain};
 use std::path::Path;

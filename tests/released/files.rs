@@ -234,7 +234,10 @@ fn listings_work_under_their_first_names() {
     assert_eq!(codes(), [Some(0); 2]);
     assert_eq!(code(&["listing", "--accept"]), Some(0));
     let converted = listing::read(&project.join("sum.pasc.snap")).unwrap();
-    assert_eq!(listing::format(&converted), Some(listing::FORMAT));
+    assert_eq!(
+        pasc_snapshots::listing::format(&converted),
+        Some(listing::FORMAT)
+    );
     file(&project, "sum.pasc.snap", bytes("c1da7af", "sum.pasc.snap"));
     file(&project, "sum.pasc", source.replace("+=", "-="));
     assert_eq!(codes(), [Some(1); 2]);

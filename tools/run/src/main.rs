@@ -9,7 +9,7 @@ use pasc_run::cli::outputs;
 use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState, run};
 use pasc_run::commands::{check, disasm, explain, fmt, listing, new, test, verify};
 use pasc_run::process::Subject;
-use pasc_testing::listing::Extension;
+use pasc_snapshots::listing::Extension;
 use pasc_vm::record::contents::Contents;
 use std::ffi::OsString;
 use std::path::Path;

@@ -8,7 +8,7 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_lang::codes::CODES;
-use pasc_testing::listing::reference;
+use pasc_snapshots::listing::reference;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::error::{ErrorCode, Refusal};
 use pasc_vm::trap::TrapKind;

@@ -10,7 +10,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{replace_file, whole_file};
 use pasc_console::report::{coloured, count, say};
 use pasc_lang::{SourceFile, Unformatted};
-use pasc_testing::difference;
+use pasc_snapshots::difference;
 use pasc_traces::bounded::Bounded;
 use std::path::{Path, PathBuf};
 

@@ -8,8 +8,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::replace_file;
 use pasc_console::report::{coloured, count, say};
 use pasc_console::review::{Change, Review};
-use pasc_testing::difference::Style;
-use pasc_testing::listing::{self, Extension};
+use pasc_snapshots::difference::Style;
+use pasc_snapshots::listing::{self, Extension};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

@@ -4,8 +4,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Target, protect_inputs};
 use pasc_console::report::{coloured, say};
 use pasc_console::review::{Change, Review};
-use pasc_testing::difference::Style;
-use pasc_testing::expected::{Expected, Failure, options_line, read_options, split_checksum};
+use pasc_snapshots::difference::Style;
+use pasc_snapshots::expected::{Expected, Failure, options_line, read_options, split_checksum};
 use pasc_traces::{Whose, inputs};
 use std::path::Path;
 

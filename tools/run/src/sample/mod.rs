@@ -16,7 +16,7 @@ use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;
-use pasc_testing::expected::{options_line, split_checksum};
+use pasc_snapshots::expected::{options_line, split_checksum};
 use pasc_traces::foreign::{self, Found, Member, Members, Options, Raw, Records, Stream};
 use pasc_traces::spelling::names::alike;
 use pasc_traces::{Files, Problem, Reader, jsonl};

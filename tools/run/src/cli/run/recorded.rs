@@ -7,7 +7,7 @@ use crate::process::TimersBy;
 use clap::{Args, Command, Parser};
 use pasc_console::exit::Failed;
 use pasc_console::report::quoted;
-use pasc_testing::expected::read_options;
+use pasc_snapshots::expected::read_options;
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 

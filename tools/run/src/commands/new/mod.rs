@@ -11,7 +11,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, count_grouped, quoted, say};
 use pasc_console::unfinished::Unfinished;
 use pasc_lang::SourceFile;
-use pasc_testing::listing;
+use pasc_snapshots::listing;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use std::path::{Path, PathBuf};

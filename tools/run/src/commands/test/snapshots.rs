@@ -9,7 +9,7 @@ use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, painted, quoted, say};
 use pasc_console::review::Review;
-use pasc_testing::listing::Extension;
+use pasc_snapshots::listing::Extension;
 use std::path::{Path, PathBuf};
 
 const GREEN: u8 = 32;

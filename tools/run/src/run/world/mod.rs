@@ -27,7 +27,7 @@ use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
 use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, twice};
-use pasc_testing::expected;
+use pasc_snapshots::expected;
 use pasc_traces::Problem;
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::extension::observer;

@@ -55,7 +55,7 @@ pub enum Extension {
 }
 
 impl Extension {
-    pub(crate) fn path_of(self, program: &Path) -> PathBuf {
+    pub fn path_of(self, program: &Path) -> PathBuf {
         program.with_added_extension(match self {
             Extension::Listing => "listing",
             Extension::Snap => "snap",

@@ -9,7 +9,7 @@ pub use file::{Failure, options_line, read_options, split_checksum};
 
 use crate::difference::{CONTEXT, Style, align, between_in};
 use file::{Line, Lines};
-use pasc_traces::{Problem, Unusable, Whose, json};
+use pasc_traces::{Problem, Unusable, Whose};
 use similar::DiffTag;
 use std::collections::VecDeque;
 use std::path::Path;
@@ -254,20 +254,4 @@ impl Rest {
         }
         Some(shown)
     }
-}
-
-/// Whether a line is what was expected: the same text, or the same object; the `crc` may be left out.
-pub fn agree(expected: &str, got: &str) -> bool {
-    if expected == got {
-        return true;
-    }
-    let (Ok(expected), Ok(mut got)) = (json::parse(expected), json::parse(got)) else {
-        return false;
-    };
-    if expected.get("crc").is_none()
-        && let Some(got) = got.as_object_mut()
-    {
-        got.shift_remove("crc");
-    }
-    expected == got
 }
