@@ -199,7 +199,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Serve(args) => node::serve::serve(args),
         Command::New(args) => commands::new::new(args),
         Command::Check(args) => source::check::check(args),
-        Command::Test(args) => commands::test::test(args, &run::replay::Node),
+        Command::Test(args) => commands::test::test(args),
         Command::Explore(args) => run::explore::explore(args),
         Command::Run(args) => match parse() {
             Ok((

@@ -1,10 +1,10 @@
 //! Differences between two texts, line by line, for people.
 
-use pasc_snapshots::difference;
+use pasc_snapshots::{difference, sides};
 
 /// Two texts that are compared line by line as they come.
 #[derive(Default)]
-pub struct Sides(difference::Sides);
+pub struct Sides(sides::Sides);
 
 impl Sides {
     /// Whether a difference was found.

@@ -1,16 +1,18 @@
 //! Compares outputs with a file, for a test that runs the program itself.
 
-use pasc_snapshots::expected;
+use pasc_snapshots::difference::Style;
+use pasc_snapshots::expected::{Loose, Source};
 use pasc_traces::{Problem, Unusable, Whose, json};
 use std::path::Path;
 
-/// A file of expected outputs, and how the outputs so far differ from it.
-pub struct Expected<'p>(expected::Expected<'p>);
+/// A file of expected outputs, and how the outputs so far differ from it. It compares only outputs, and lets the file leave out fields
+/// that have their default; [`assert_trace!`](crate::assert_trace) is exact.
+pub struct Expected<'p>(Loose<'p>);
 
 impl<'p> Expected<'p> {
     /// Opens the file with the outputs of these processes. `name` is for messages.
     pub fn open(path: &Path, name: &str, senders: Vec<Whose<'p>>) -> Result<Self, Unusable> {
-        expected::Expected::open(path, name, senders).map(Expected)
+        Ok(Expected(Loose::new(Source::open(path, name)?, senders)))
     }
 
     /// Takes the line of the next output.
@@ -20,7 +22,7 @@ impl<'p> Expected<'p> {
 
     /// The difference, if there is one. Of a run that was cut off, nothing further is expected.
     pub fn finish(self, cut_off: bool, coloured: bool) -> Result<Option<String>, Problem> {
-        self.0.finish(cut_off, coloured)
+        self.0.finish(cut_off, Style::short(coloured))
     }
 }
 

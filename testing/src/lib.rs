@@ -12,21 +12,19 @@
 //! }
 //! ```
 //!
-//! Paths are those of the package that holds the test. `assert_listing!` compares with
-//! `counter.pasc.listing` beside the program, which `pasc listing --accept` writes; with `PASC_ACCEPT=1` in
-//! the environment the test writes it. `assert_trace!` runs the program in every mode, and compares it with
-//! its unoptimised build.
+//! Paths are those of the package that holds the test. The macros run what `pasc test` runs for a listing or a trace. With
+//! `PASC_ACCEPT=1` in the environment, they save the changes instead of failing.
+//!
+//! [`listing!`] and [`outputs!`] return the same texts, for a snapshot library such as insta.
 
-mod bytecode;
+mod checks;
 pub mod difference;
 mod expected;
 pub mod listing;
 pub mod snapshot;
-mod trace;
 
-pub use bytecode::{check_bytecode, check_listing};
+pub use checks::{check_bytecode, check_listing, check_trace, listing_of, outputs_of};
 pub use expected::{Expected, agree};
-pub use trace::check_trace;
 
 /// Fails if the bytecode of a program is not the one of its listing.
 #[macro_export]
@@ -48,7 +46,7 @@ macro_rules! assert_bytecode {
     };
 }
 
-/// Fails if a program does not send what is expected when it is given a trace, in any mode.
+/// Fails if the run of a program on a trace differs from a file of expected outputs, in any mode, or from that of its unoptimised build.
 #[macro_export]
 macro_rules! assert_trace {
     ($program:expr, $trace:expr, $expected:expr $(,)?) => {
@@ -56,5 +54,23 @@ macro_rules! assert_trace {
         if let Err(difference) = $crate::check_trace(folder, $program, $trace, $expected) {
             panic!("{difference}");
         }
+    };
+}
+
+/// The listing of a program, as text. Panics if the program does not compile.
+#[macro_export]
+macro_rules! listing {
+    ($program:expr $(,)?) => {
+        $crate::listing_of(env!("CARGO_MANIFEST_DIR"), $program)
+            .unwrap_or_else(|problem| panic!("{problem}"))
+    };
+}
+
+/// The inputs, outputs and final state of a run, as text. Options such as `"--param=fee=3"` can follow the trace. Panics if the run
+/// stops early, as at a broken invariant.
+#[macro_export]
+macro_rules! outputs {
+    ($program:expr, $trace:expr $(, $option:expr)* $(,)?) => {
+        $crate::outputs_of(env!("CARGO_MANIFEST_DIR"), $program, $trace, &[$($option),*]).unwrap_or_else(|problem| panic!("{problem}"))
     };
 }

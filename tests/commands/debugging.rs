@@ -64,7 +64,10 @@ fn debug_prints_each_value_once_and_changes_nothing() {
         ["pasc", "pascb"].map(|it| pasc(&format!("run shop.{it} --trace t --state --compare")));
     assert_eq!(
         (source.out, source.err),
-        (built.out, DEBUGGED.to_owned() + &built.err)
+        (
+            built.out,
+            DEBUGGED.replace('\n', "  [Buy at t:1]\n") + &built.err
+        )
     );
 }
 

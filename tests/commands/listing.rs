@@ -316,6 +316,8 @@ fn missing_foreign_and_orphaned_listings_are_found() {
     assert_eq!(ran.code, 1, "{}", ran.err);
     insta::assert_snapshot!(ran.err.replace(&text(&folder), "FOLDER"));
     std::fs::remove_file(folder.join("deep/bad.pasc")).unwrap();
+    assert_eq!(pasc(&["listing", &text(&folder), "--accept"]).code, 1);
+    std::fs::remove_file(folder.join("c.pasc.listing")).unwrap();
     assert_eq!(pasc(&["listing", &text(&folder), "--accept"]).code, 0);
     assert!(!folder.join("deep/gone.pasc.listing").exists());
     let ran = pasc(&["listing", &text(&folder)]);
@@ -437,8 +439,8 @@ fn tests_in_rust_pass_and_notice_changes() {
     let (passed, said) = check();
     assert!(!passed, "{said}");
     let notices = [
-        "bank.pasc: the bytecode is not the one of its listing: changed: `on Add`",
-        "bank.pasc (plain) does not send what expected.jsonl says",
+        "bank.pasc: changed: `on Add`",
+        "the run differs from expected.jsonl",
         "= body.total: expected 2, got 4",
     ];
     for notice in notices {
@@ -446,7 +448,7 @@ fn tests_in_rust_pass_and_notice_changes() {
     }
     if is_full() {
         let (_, said) = cargo_test(&project, "1");
-        assert!(!said.contains("is not the one of its listing"), "{said}");
+        assert!(check().0, "{said}");
         assert_eq!(listing(&project, &[]).code, 0);
     }
 }

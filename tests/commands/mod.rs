@@ -4,6 +4,7 @@ mod command;
 mod compare;
 mod debugging;
 mod demo;
+mod expected;
 mod explain;
 mod explore;
 mod files;

@@ -1,5 +1,6 @@
 //! Expected outputs and listings as snapshots: `pasc run --expect`, `pasc test --all` and `--accept`.
 
+use super::expected::marked;
 use crate::common::{Ran, assert_has, command, content, file, folder};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
@@ -32,15 +33,6 @@ fn read(folder: &Path, name: &str) -> String {
     std::fs::read_to_string(folder.join(name)).unwrap()
 }
 
-/// The lines of a difference that have a sign.
-fn marked(said: &str) -> Vec<&str> {
-    let lines = said
-        .lines()
-        .filter_map(|it| it.trim_start().split_once(' '));
-    let lines = lines.filter(|it| it.0.parse::<u32>().is_ok() && it.1.starts_with(['-', '+']));
-    lines.map(|it| it.1).collect()
-}
-
 #[test]
 fn one_new_output_marks_one_line_and_checksums_still_count() {
     let numbers = || (0..5000).map(|it| it % 90);
@@ -64,17 +56,14 @@ fn one_new_output_marks_one_line_and_checksums_still_count() {
         [r#"+ {"to": "ann", "type": "Echo", "body": {"n": 99}}"#]
     );
     expect(&folder, &format!("{RUN} --accept"), 0);
-    assert_eq!(
-        read(&folder, "expected.jsonl").matches("\"crc\"").count(),
-        5001
-    );
+    assert!(!read(&folder, "expected.jsonl").contains("crc"));
     expect(&folder, RUN, 0);
 
     file(&folder, "trace.jsonl", "");
     assert_has(&expect(&folder, RUN, 1), "`--full` shows all");
     assert_eq!(
         marked(&expect(&folder, &format!("{RUN} --full"), 1)).len(),
-        5001
+        2 * 5001
     );
 }
 
@@ -98,7 +87,7 @@ fn errors_and_refusals_can_be_expected() {
         "trace.jsonl",
         calls([7, 1, 500]) + refused + &calls([2]),
     );
-    assert_eq!(marked(&expect(&folder, RUN, 1)).len(), 1);
+    assert_eq!(marked(&expect(&folder, RUN, 1)).len(), 2);
     file(
         &folder,
         "trace.jsonl",
@@ -106,7 +95,7 @@ fn errors_and_refusals_can_be_expected() {
     );
     assert_has(&expect(&folder, RUN, 3), "600 is too large");
     file(&folder, "trace.jsonl", calls([1, 2]));
-    assert_eq!(marked(&expect(&folder, RUN, 1)).len(), 2);
+    assert_eq!(marked(&expect(&folder, RUN, 1)).len(), 4);
     file(&folder, "expected.jsonl", "{\"error\": \"R18\"}\n");
     file(&folder, "trace.jsonl", calls([700]) + refused);
     assert_has(&expect(&folder, RUN, 0), "warning: trace.jsonl:2: refused");
@@ -135,7 +124,7 @@ fn accepting_spares_other_traces_and_never_guesses_the_program() {
     file(&folder, "other.pasc", ECHO);
     assert_has(&expect(&folder, "test --accept", 2), "several programs");
     assert_has(&expect(&folder, "test --all --json", 2), "\"failed\"");
-    assert_has(&expect(&folder, "test --all trace.jsonl", 2), "no program");
+    assert_has(&expect(&folder, "test trace.jsonl", 2), "several programs");
 }
 
 #[test]
@@ -148,7 +137,10 @@ fn a_new_refusal_is_saved_and_other_options_are_named() {
     expect(&folder, &format!("{RUN} --self echo --accept"), 0);
     assert_has(&read(&folder, "expected.jsonl"), "F07");
     file(&folder, "trace.jsonl", calls([2]));
-    assert_has(&expect(&folder, RUN, 1), "other options: --self=echo");
+    assert_has(
+        &expect(&folder, &format!("{RUN} --seed 1"), 1),
+        "other options: --self=echo",
+    );
 }
 
 #[test]
@@ -170,7 +162,7 @@ fn a_project_runs_each_trace_with_its_recorded_options() {
     let saved = read(&folder, "traces/large.expected.jsonl");
     assert_has(
         &saved,
-        r#"{"options": ["--param=limit=501", "--process=other=../echo.pasc"]}"#,
+        r#"{"format": 2, "options": ["--param=limit=501", "--process=other=../echo.pasc"]}"#,
     );
     expect(&folder, "test --accept", 0);
     assert_eq!(read(&folder, "traces/large.expected.jsonl"), saved);

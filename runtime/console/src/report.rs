@@ -2,13 +2,34 @@
 //!
 //! Nobody may be listening there, so a failed write does not fail the command.
 
+use std::cell::RefCell;
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
 use std::sync::atomic::{AtomicBool, Ordering};
 
+/// After this much text, a recording takes no further message.
+const MAX_RECORDED_BYTES: usize = 1 << 20;
+
 static COLOURED: AtomicBool = AtomicBool::new(false);
 /// Whether a progress line is on the terminal now.
 static SHOWS_PROGRESS: AtomicBool = AtomicBool::new(false);
+
+thread_local! {
+    /// The text that [`record`] has collected, and whether it is shown too.
+    static RECORDING: RefCell<Option<(String, bool)>> = const { RefCell::new(None) };
+}
+
+/// Returns what `run` says on this thread, without colours, for a report. An outer call sees none of it.
+#[doc(hidden)]
+pub fn record<T>(is_shown: bool, run: impl FnOnce() -> T) -> (T, String) {
+    let outer = RECORDING.replace(Some((String::new(), is_shown)));
+    let result = run();
+    let (text, _) = RECORDING.replace(outer).unwrap_or_default();
+    let mut parts = text.split("\x1b[");
+    let first = parts.next();
+    let rest = parts.map(|part| part.split_once('m').map_or(part, |(_, text)| text));
+    (result, first.into_iter().chain(rest).collect())
+}
 
 /// Turns colours on or off. With `None`, the terminal and the environment decide.
 pub fn choose_colours(wanted: Option<bool>) {
@@ -38,8 +59,19 @@ pub fn is_terminal() -> bool {
 
 /// One line, or several, on the standard error.
 pub fn say(text: impl Display) {
-    clear_progress();
-    let _ = writeln!(std::io::stderr().lock(), "{text}");
+    let text = format!("{text}\n");
+    let is_shown = RECORDING.with_borrow_mut(|recording| {
+        recording.as_mut().is_none_or(|(recorded, is_shown)| {
+            if recorded.len() < MAX_RECORDED_BYTES {
+                *recorded += &text;
+            }
+            *is_shown
+        })
+    });
+    if is_shown {
+        clear_progress();
+        let _ = std::io::stderr().lock().write_all(text.as_bytes());
+    }
 }
 
 /// Replaces the progress line.

@@ -237,6 +237,11 @@ impl<'p> Parser<'p> {
         }
     }
 
+    /// The file and the line of the last record, or its number in a binary trace.
+    pub fn position(&self) -> (&str, u64) {
+        (&self.name, self.number)
+    }
+
     /// Whether the next record may have to be waited for.
     pub(crate) fn may_wait(&self) -> bool {
         match &self.source {

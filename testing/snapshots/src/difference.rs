@@ -3,100 +3,17 @@
 //! In: the lines that were expected and those that came. Out: the lines that differ with a few around
 //! them; where a JSON object stands in place of another, also the fields that differ.
 
+use crate::align::{Hunk, align};
 use pasc_traces::{brief, json};
 use serde_json::Value as Json;
-use similar::{Algorithm, ChangeTag, DiffOp, DiffTag};
-use similar::{capture_diff_slices_deadline, group_diff_ops};
-use std::collections::VecDeque;
 use std::fmt::Write;
-use std::time::{Duration, Instant};
 
 /// Lines that are shown before and after a difference.
 pub(crate) const CONTEXT: usize = 3;
 /// The most lines that are shown.
-const MAX_SHOWN: usize = 60;
+pub(crate) const MAX_SHOWN: usize = 60;
 /// The most fields of an object that are shown.
 const MAX_FIELDS: usize = 6;
-/// How long the shortest difference is looked for.
-const MAX_TIME: Duration = Duration::from_secs(2);
-
-/// The most lines of a side that are kept once the sides differ.
-const MAX_KEPT: usize = 2000;
-/// After how many bytes a side keeps no further line.
-const MAX_KEPT_BYTES: usize = 16 << 20;
-
-/// Two texts that are compared line by line as they come.
-#[derive(Default)]
-pub struct Sides {
-    /// Lines that are kept no more.
-    passed: usize,
-    /// The last lines in which the sides are equal.
-    equal: VecDeque<String>,
-    /// The lines from the first difference on.
-    expected: Vec<String>,
-    got: Vec<String>,
-    /// The bytes of those lines.
-    expected_bytes: usize,
-    got_bytes: usize,
-}
-
-impl Sides {
-    /// Whether a difference was found.
-    pub fn differ(&self) -> bool {
-        !(self.expected.is_empty() && self.got.is_empty())
-    }
-
-    /// Whether there is no need for further lines.
-    pub fn is_full(&self) -> bool {
-        self.expected.len().max(self.got.len()) >= MAX_KEPT
-            || self.expected_bytes.max(self.got_bytes) >= MAX_KEPT_BYTES
-    }
-
-    /// A line in which the sides are equal.
-    pub fn agree(&mut self, line: String) {
-        if self.differ() {
-            self.expect(line.clone());
-            self.get(line);
-            return;
-        }
-        self.equal.push_back(line);
-        if self.equal.len() > CONTEXT {
-            self.equal.pop_front();
-            self.passed += 1;
-        }
-    }
-
-    /// A line that was expected, and differs.
-    pub fn expect(&mut self, line: String) {
-        if self.expected.len() < MAX_KEPT && self.expected_bytes < MAX_KEPT_BYTES {
-            self.expected_bytes += line.len();
-            self.expected.push(line);
-        }
-    }
-
-    /// A line that came, and differs.
-    pub fn get(&mut self, line: String) {
-        if self.got.len() < MAX_KEPT && self.got_bytes < MAX_KEPT_BYTES {
-            self.got_bytes += line.len();
-            self.got.push(line);
-        }
-    }
-
-    /// The difference, if there is one; `same` tells which lines say the same in other words.
-    pub fn shown(mut self, same: impl Fn(&str, &str) -> bool, coloured: bool) -> Option<String> {
-        for (expected, got) in self.expected.iter().zip(&mut self.got) {
-            if same(expected, got) {
-                got.clone_from(expected);
-            }
-        }
-        let equal = || self.equal.iter().map(String::as_str);
-        let expected: Vec<&str> = equal()
-            .chain(self.expected.iter().map(String::as_str))
-            .collect();
-        let got: Vec<&str> = equal().chain(self.got.iter().map(String::as_str)).collect();
-        between(&expected, &got, self.passed + 1, coloured)
-    }
-}
 
 /// The difference between two texts whose first lines have the number `first`; nothing if they are
 /// equal.
@@ -105,35 +22,57 @@ pub fn between(expected: &[&str], got: &[&str], first: usize, coloured: bool) ->
 }
 
 /// How a difference is shown.
-#[doc(hidden)]
 #[derive(Clone, Copy)]
 pub struct Style {
-    pub coloured: bool,
+    coloured: bool,
     /// `None` cuts a long difference. `Some(false)` also says that the option `--full` shows the rest.
-    pub is_full: Option<bool>,
+    pub(crate) is_full: Option<bool>,
+    /// The equal lines to show around each difference.
+    context: usize,
 }
 
 impl Style {
-    pub(crate) fn short(coloured: bool) -> Style {
-        let is_full = None;
-        Style { coloured, is_full }
+    pub fn short(coloured: bool) -> Style {
+        Style {
+            coloured,
+            is_full: None,
+            context: CONTEXT,
+        }
     }
 
-    fn fit(self, text: &str) -> String {
+    /// The style of a command that has the option `--full`.
+    pub fn of_command(coloured: bool, is_full: bool) -> Style {
+        Style {
+            is_full: Some(is_full),
+            ..Style::short(coloured)
+        }
+    }
+
+    pub(crate) fn without_context(self) -> Style {
+        Style { context: 0, ..self }
+    }
+
+    pub(crate) fn fit(self, text: &str) -> String {
         match self.is_full {
             Some(true) => text.to_owned(),
             _ => brief(text),
         }
     }
+
+    /// What follows the remark that a difference was cut.
+    pub(crate) fn advice(self) -> &'static str {
+        self.is_full.map_or("", |_| "; `--full` shows all")
+    }
 }
 
-pub(crate) fn align(expected: &[&str], got: &[&str]) -> Vec<DiffOp> {
-    capture_diff_slices_deadline(
-        Algorithm::Myers,
-        expected,
-        got,
-        Some(Instant::now() + MAX_TIME),
-    )
+/// A line of a difference. The numbers are indexes into the texts.
+enum Row {
+    Equal(usize),
+    Removed(usize),
+    Added(usize),
+    /// An object in place of another.
+    Replaced(usize, usize),
+    Gap,
 }
 
 pub(crate) fn between_in(
@@ -145,79 +84,71 @@ pub(crate) fn between_in(
     if expected == got {
         return None;
     }
-    let ops = align(expected, got);
     let mut out = String::new();
     let mut shown = 0;
-    for (index, group) in group_diff_ops(ops, CONTEXT).iter().enumerate() {
-        if index > 0 {
-            out.push_str("      …\n");
+    for row in rows(expected, got, style.context) {
+        shown += match row {
+            Row::Gap => 0,
+            Row::Replaced(..) => 2,
+            _ => 1,
+        };
+        if shown > MAX_SHOWN && style.is_full != Some(true) {
+            out.extend(["      … and more", style.advice(), "\n"]);
+            break;
         }
-        let mut before = "";
-        for (tag, number, text, ends_pair) in group.iter().flat_map(|op| changes(op, expected, got))
-        {
-            shown += 1;
-            if shown > MAX_SHOWN && style.is_full != Some(true) {
-                let advice = style.is_full.map_or("", |_| "; `--full` shows all");
-                out.extend(["      … and more", advice, "\n"]);
-                return Some(out);
+        match row {
+            Row::Equal(old) => line(' ', first + old, expected[old], style, &mut out),
+            Row::Removed(old) => line('-', first + old, expected[old], style, &mut out),
+            Row::Added(new) => line('+', first + new, got[new], style, &mut out),
+            Row::Replaced(old, new) => {
+                line('-', first + old, expected[old], style, &mut out);
+                line('+', first + new, got[new], style, &mut out);
+                fields(expected[old], got[new], &mut out);
             }
-            line(
-                tag,
-                number + first,
-                &style.fit(text),
-                style.coloured,
-                &mut out,
-            );
-            if ends_pair {
-                fields(before, text, &mut out);
-            }
-            before = text;
+            Row::Gap => out.push_str("      …\n"),
         }
     }
     Some(out)
 }
 
-/// The lines of a step from one text to the other, each with its number from 0, and whether it stands
-/// in place of the line before it. Objects in place of as many objects come in pairs.
-fn changes<'t>(
-    op: &DiffOp,
-    expected: &[&'t str],
-    got: &[&'t str],
-) -> Vec<(ChangeTag, usize, &'t str, bool)> {
+fn rows(expected: &[&str], got: &[&str], context: usize) -> Vec<Row> {
     let is_object = |line: &&str| line.starts_with('{') && line.ends_with('}');
-    let (old, new) = (op.old_range(), op.new_range());
-    let (left, right) = (&expected[old.clone()], &got[new.clone()]);
-    let pairs = op.tag() == DiffTag::Replace && left.len() == right.len();
-    if pairs && left.iter().chain(right).all(is_object) {
-        let pair = |(index, (left, right)): (usize, (&&'t str, &&'t str))| {
-            let (old, new) = (old.start + index, new.start + index);
-            [
-                (ChangeTag::Delete, old, *left, false),
-                (ChangeTag::Insert, new, *right, true),
-            ]
-        };
-        return left.iter().zip(right).enumerate().flat_map(pair).collect();
+    let mut rows = Vec::new();
+    // The first expected line after the last hunk.
+    let mut next = 0;
+    for Hunk { old, new } in align(expected, got) {
+        let mut before = old.start.saturating_sub(context).max(next);
+        if !rows.is_empty() {
+            let after = (next + context).min(old.start);
+            rows.extend((next..after).map(Row::Equal));
+            before = before.max(after);
+            rows.extend((before > after && context > 0).then_some(Row::Gap));
+        }
+        rows.extend((before..old.start).map(Row::Equal));
+        next = old.end;
+        if old.len() == new.len()
+            && expected[old.clone()]
+                .iter()
+                .chain(&got[new.clone()])
+                .all(is_object)
+        {
+            rows.extend(old.zip(new).map(|(old, new)| Row::Replaced(old, new)));
+        } else {
+            rows.extend(old.map(Row::Removed).chain(new.map(Row::Added)));
+        }
     }
-    let plain = op.iter_changes(expected, got).map(|change| {
-        let number = change.old_index().or(change.new_index()).unwrap_or(0);
-        (change.tag(), number, change.value(), false)
-    });
-    plain.collect()
+    rows.extend((next..expected.len()).take(context).map(Row::Equal));
+    rows
 }
 
-fn line(tag: ChangeTag, number: usize, text: &str, coloured: bool, out: &mut String) {
-    let (sign, colour) = match tag {
-        ChangeTag::Delete => ('-', "\x1b[31m"),
-        ChangeTag::Insert => ('+', "\x1b[32m"),
-        ChangeTag::Equal => (' ', ""),
-    };
-    let line = format!("{number:>5} {sign} {text}");
+fn line(sign: char, number: usize, text: &str, style: Style, out: &mut String) {
+    let line = format!("{number:>5} {sign} {}", style.fit(text));
     let line = line.trim_end();
     // Writing to a String cannot fail.
-    let _ = if coloured && !colour.is_empty() {
-        writeln!(out, "{colour}{line}\x1b[0m")
-    } else {
-        writeln!(out, "{line}")
+    let _ = match sign {
+        '-' if style.coloured => writeln!(out, "\x1b[31m{line}\x1b[0m"),
+        '+' if style.coloured => writeln!(out, "\x1b[32m{line}\x1b[0m"),
+        _ => writeln!(out, "{line}"),
     };
 }
 

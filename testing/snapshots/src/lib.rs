@@ -4,6 +4,8 @@
 
 #![doc(hidden)]
 
+mod align;
 pub mod difference;
 pub mod expected;
 pub mod listing;
+pub mod sides;

@@ -20,6 +20,23 @@ pub enum Effort {
     Unbounded,
 }
 
+impl Effort {
+    /// Compares a step if that is affordable, and counts it. The error is the report of a difference.
+    pub fn compare(
+        self,
+        comparison: &mut Comparison,
+        tally: &mut Tally,
+        state: &[u64],
+        step: Step,
+    ) -> Result<(), String> {
+        let allowed = WORK_PER_RUN + WORK_PER_STEP * tally.steps();
+        if self == Effort::Bounded && comparison.work() > allowed {
+            return tally.add(Verdict::Skipped(Skip::Cost));
+        }
+        tally.add(comparison.step(state, step))
+    }
+}
+
 /// The comparison of one run. Each error is the report of a difference.
 pub struct Budgeted<'p> {
     comparison: Comparison<'p>,
@@ -44,12 +61,8 @@ impl<'p> Budgeted<'p> {
 
     /// See [`Comparison::step`].
     pub fn step(&mut self, state: &[u64], step: Step) -> Result<(), String> {
-        let allowed = WORK_PER_RUN + WORK_PER_STEP * self.tally.steps();
-        let verdict = match self.effort == Effort::Bounded && self.comparison.work() > allowed {
-            true => Verdict::Skipped(Skip::Cost),
-            false => self.comparison.step(state, step),
-        };
-        self.tally.add(verdict)
+        self.effort
+            .compare(&mut self.comparison, &mut self.tally, state, step)
     }
 
     /// The steps so far.

@@ -8,22 +8,23 @@ use pasc_vm::wire;
 
 /// Prints to stderr. `names_process` is for runs with several processes.
 pub fn print(values: &Values, names_process: bool) {
-    for shown in &values.shown {
+    lines(values, names_process)
+        .iter()
+        .for_each(|line| say(format!("debug: {line}")));
+}
+
+pub(crate) fn lines(values: &Values, names_process: bool) -> Vec<String> {
+    let line = |shown: &Shown| {
         let text = text(shown).unwrap_or_else(|| "a damaged value".to_owned());
-        match names_process {
-            true => say(format!(
-                "debug: {}: {text}",
-                String::from_utf8_lossy(&shown.process)
-            )),
-            false => say(format!("debug: {text}")),
+        if names_process {
+            format!("{}: {text}", String::from_utf8_lossy(&shown.process))
+        } else {
+            text
         }
-    }
-    if values.left_out > 0 {
-        say(format!(
-            "debug: left out {}",
-            count(values.left_out, "value")
-        ));
-    }
+    };
+    let left_out =
+        (values.left_out > 0).then(|| format!("left out {}", count(values.left_out, "value")));
+    values.shown.iter().map(line).chain(left_out).collect()
 }
 
 fn text(shown: &Shown) -> Option<String> {

@@ -26,5 +26,6 @@ pub mod project;
 pub mod run;
 #[doc(hidden)]
 pub mod sample;
+mod state;
 pub mod test;
 pub mod trace;

@@ -6,11 +6,9 @@ use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use pasc_console::exit::{self, Code, Failed};
 use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
-use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState, run};
+use pasc_run::cli::run::{NoNode, RunArgs, run};
 use pasc_run::commands::{check, disasm, explain, fmt, listing, new, test, verify};
-use pasc_run::process::Subject;
 use pasc_snapshots::listing::Extension;
-use pasc_vm::record::contents::Contents;
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -48,28 +46,6 @@ fn hide_if_missing(option: Arg) -> Arg {
     }
 }
 
-struct NoNode;
-
-impl NodeSupport for NoNode {
-    fn use_two_cores(&self) -> Result<(), Failed> {
-        Err(needs_pasc("has no `--two-cores`"))
-    }
-
-    fn read_state(&self, _: &SavedState, _: &mut Subject) -> Result<Contents, Failed> {
-        Err(needs_pasc("has no `--from`"))
-    }
-
-    fn check_cluster_file(&self, _: &Path) -> Result<(), Failed> {
-        Err(needs_pasc("cannot check cluster files"))
-    }
-}
-
-fn needs_pasc(lack: &str) -> Failed {
-    Failed::usage(format!(
-        "`pasc-run` {lack}; install the full `pasc` command with `cargo install --locked --path .`"
-    ))
-}
-
 /// Whether the arguments are those of `run`, without that word. The name of a program can look like a command.
 fn implies_run(arguments: &[OsString]) -> bool {
     let Some(first) = arguments.get(1).map(|first| first.to_string_lossy()) else {
@@ -103,9 +79,9 @@ fn parse() -> Result<(Cli, ArgMatches), Failed> {
             error.get(ContextKind::InvalidSubcommand),
             error.get(ContextKind::InvalidArg),
         ) {
-            (Some(command), _) if !is_typo => needs_pasc(&format!("has no `{command}`")),
+            (Some(command), _) if !is_typo => NoNode::needs_pasc(&format!("has no `{command}`")),
             (_, Some(ContextValue::String(option))) if option == "--upgrade" => {
-                needs_pasc("has no `--upgrade`")
+                NoNode::needs_pasc("has no `--upgrade`")
             }
             _ => error.exit(),
         }
@@ -124,7 +100,7 @@ fn dispatch() -> Result<Code, Failed> {
             Command::Run(again) => run([args, &again], &NoNode),
             _ => Err(pasc_host::guard::Damaged("an argument").into()),
         },
-        Command::Test(args) => test::test(args, &NoNode),
+        Command::Test(args) => test::test(args),
         Command::Listing(args) => listing::listing(args, Extension::Listing),
         Command::Disasm(args) => disasm::disasm(args),
         Command::Fmt(args) => fmt::fmt(args),

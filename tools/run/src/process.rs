@@ -138,6 +138,8 @@ pub(crate) trait Process<'p> {
     /// The ordinal of the last committed input and the number of outputs, as the state has them.
     fn last_input_and_outputs(&mut self) -> (u64, u64);
     fn commits(&self) -> u64;
+    /// What the last input or probe has used of the limit.
+    fn instructions_used(&mut self) -> u64;
 }
 
 impl<'p, M: Mode> Process<'p> for Host<'p, M> {
@@ -220,6 +222,10 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
 
     fn commits(&self) -> u64 {
         self.process.epoch()
+    }
+
+    fn instructions_used(&mut self) -> u64 {
+        self.process.instructions_used()
     }
 }
 

@@ -353,7 +353,7 @@ pub enum Durations {
 }
 
 /// Appends a duration as `2030-01-31T08:00:00Z`, as `1.5s` or as a number.
-pub(crate) fn write(micros: i64, form: Durations, out: &mut String) {
+pub fn write(micros: i64, form: Durations, out: &mut String) {
     const YEAR: u64 = 366 * 86_400 * SECOND as u64;
     let is_time = match form {
         Durations::Auto => micros.unsigned_abs() > YEAR,

@@ -9,7 +9,6 @@ mod distinct;
 mod interface;
 mod names;
 mod paths;
-#[doc(hidden)]
 pub mod reference;
 mod released;
 mod shapes;
@@ -37,7 +36,6 @@ const SOURCE_MARK: &str = "      | ";
 const INSTRUCTION_INDENT: &str = "         ";
 
 /// The size of the largest listing file.
-#[doc(hidden)]
 pub const MAX_FILE_BYTES: usize = 1 << 30;
 
 /// Reads a listing file, also one whose line endings a checkout on Windows has changed.
@@ -63,11 +61,6 @@ impl Extension {
     }
 }
 
-/// The listing of a program in a file.
-pub fn path_of(program: &Path) -> PathBuf {
-    Extension::Listing.path_of(program)
-}
-
 /// The listing that a program has. If it has none, or both, the one with the preferred extension.
 pub fn find(program: &Path, preferred: Extension) -> PathBuf {
     let paths = [preferred, Extension::Listing, Extension::Snap].map(|it| it.path_of(program));
@@ -75,13 +68,7 @@ pub fn find(program: &Path, preferred: Extension) -> PathBuf {
     found.unwrap_or(&paths[0]).clone()
 }
 
-/// Whether a file has the header of a listing, in any format.
-pub fn is_listing(file: &str) -> bool {
-    format(file).is_some()
-}
-
 /// The format that the header of a file names.
-#[doc(hidden)]
 pub fn format(file: &str) -> Option<u32> {
     file.split("---\n").nth(1).and_then(format_of)
 }
@@ -136,7 +123,6 @@ pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>,
     compare_in(Style::short(coloured), file, now)
 }
 
-#[doc(hidden)]
 pub fn compare_in(style: Style, file: &str, now: &str) -> Result<Option<Changes>, String> {
     let mut parts = file.splitn(3, "---\n");
     let (Some(""), Some(header), Some(kept)) = (parts.next(), parts.next(), parts.next()) else {

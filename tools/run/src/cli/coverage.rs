@@ -7,7 +7,7 @@ use pasc_console::output::whole_file;
 use pasc_console::report::say;
 use std::path::PathBuf;
 
-#[derive(Args, PartialEq)]
+#[derive(Args, Clone, PartialEq)]
 pub struct CoverageArgs {
     /// List the lines that never ran
     #[arg(long)]
@@ -33,6 +33,10 @@ impl CoverageArgs {
         self.lcov
             .as_ref()
             .is_some_and(|path| path.as_os_str() == "-")
+    }
+
+    pub(crate) fn enable(&mut self) {
+        self.coverage = true;
     }
 
     pub fn is_wanted(&self) -> bool {

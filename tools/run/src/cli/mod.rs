@@ -3,6 +3,7 @@
 pub mod coverage;
 pub mod files;
 pub mod global;
+pub mod inspect;
 pub mod mode;
 pub mod optimise;
 pub mod outputs;

@@ -91,7 +91,7 @@ impl Found {
     }
 }
 
-fn may_be_trace(file: &Path) -> bool {
+pub(crate) fn may_be_trace(file: &Path) -> bool {
     const EXTENSIONS: [&str; 9] = [
         "jsonl", "json", "ndjson", "csv", "tsv", "psv", "txt", "log", "gz",
     ];

@@ -16,7 +16,7 @@ use std::path::{Path, PathBuf};
 /// Report programs whose compiled code no longer matches their saved listing
 #[derive(Args)]
 pub struct ListingArgs {
-    /// Program, or directory to search for programs
+    /// Program, listing, or directory to search for programs
     #[arg(default_value = ".", value_name = "PATH")]
     folder: PathBuf,
     /// Save new listings of the compiled code, instead of reporting what has changed
@@ -27,9 +27,23 @@ pub struct ListingArgs {
     full: bool,
 }
 
+/// A listing file, and what is to be checked about it.
+pub(crate) struct Listing {
+    pub(crate) file: PathBuf,
+    subject: Subject,
+}
+
+enum Subject {
+    Program(PathBuf),
+    /// Its program is gone.
+    Gone,
+    /// An earlier release wrote it for a module or a test file. It does not fail the comparison.
+    NoProgram,
+}
+
 /// What became of the listings.
 #[derive(Default)]
-struct Tally {
+pub(crate) struct Tally {
     same: usize,
     written: usize,
     differing: usize,
@@ -39,56 +53,115 @@ struct Tally {
 
 /// Compares or accepts.
 pub fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed> {
-    review_all(
-        &args.folder,
-        extension,
-        &Review::new(args.accept, args.full),
-    )
-}
-
-/// Compares or accepts the listings of a program, or of those below a folder.
-pub(crate) fn review_all(
-    folder: &Path,
-    extension: Extension,
-    review: &Review,
-) -> Result<Code, Failed> {
-    let found = Found::below(folder)?;
+    let review = Review::new(args.accept, args.full);
     let mut tally = Tally::default();
     let mut code = Code::Done;
-    let programs = match folder.is_dir() {
-        true => programs_of(&found),
-        false => found.programs.iter().cloned().collect(),
-    };
-    for program in &programs {
-        if let Err(failed) = one(program, extension, review, &mut tally) {
+    for listing in find(&args.folder, extension)? {
+        if let Err(failed) = listing.review(&review, &mut tally) {
             code = code.max(failed.report());
         }
     }
-    for kept in &found.listings {
-        let source = kept.with_extension("");
-        if programs.contains(&source) || !is_ours(kept) {
+    say(tally.summary());
+    Ok(code)
+}
+
+/// Compares or accepts the listing of one program, for `assert_listing!`.
+pub fn review_one(program: &Path, extension: Extension, review: &Review) -> Result<(), Failed> {
+    Listing::of(program, extension).review(review, &mut Tally::default())
+}
+
+pub(crate) fn is_listing_name(path: &Path) -> bool {
+    let name = path.as_os_str().as_encoded_bytes();
+    name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap")
+}
+
+/// The listings below a folder, the listing of a program, or the named listing. They need not exist yet.
+pub(crate) fn find(path: &Path, extension: Extension) -> Result<Vec<Listing>, Failed> {
+    if is_listing_name(path) {
+        let program = path.with_extension("");
+        let is_gone = !program.exists() && path.exists() && is_ours(path);
+        let subject = if is_gone {
+            Subject::Gone
+        } else {
+            Subject::Program(program)
+        };
+        return Ok(vec![Listing {
+            file: path.to_owned(),
+            subject,
+        }]);
+    }
+    if !path.is_dir() {
+        return Ok(vec![Listing::of(path, extension)]);
+    }
+    let found = Found::below(path)?;
+    let programs = programs_of(&found);
+    let mut listings = Vec::from_iter(
+        programs
+            .iter()
+            .map(|program| Listing::of(program, extension)),
+    );
+    for file in &found.listings {
+        let source = file.with_extension("");
+        let subject = if programs.contains(&source) || !is_ours(file) {
             continue;
-        }
-        if !source.exists() {
-            code = code.max(orphan(kept, review, &mut tally)?);
+        } else if !source.exists() {
+            Subject::Gone
         } else if found.programs.binary_search(&source).is_ok() {
-            stale(kept, review)?;
+            Subject::NoProgram
+        } else {
+            continue;
+        };
+        listings.push(Listing {
+            file: file.clone(),
+            subject,
+        });
+    }
+    Ok(listings)
+}
+
+impl Listing {
+    fn of(program: &Path, extension: Extension) -> Listing {
+        Listing {
+            file: listing::find(program, extension),
+            subject: Subject::Program(program.to_owned()),
         }
     }
-    let written = match tally.written {
-        0 => String::new(),
-        written => format!(", {written} written"),
-    };
-    let same = count(tally.same, "listing");
-    let broken = match tally.broken {
-        0 => String::new(),
-        broken => format!(", {} with errors", count(broken, "program")),
-    };
-    say(format!(
-        "{same} unchanged{written}, {} changed or missing{broken}",
-        tally.differing
-    ));
-    Ok(code)
+
+    pub(crate) fn review(&self, review: &Review, tally: &mut Tally) -> Result<(), Failed> {
+        match &self.subject {
+            Subject::Program(program) => compare(program, &self.file, review, tally),
+            Subject::Gone => remove(&self.file, "its program is gone", review)
+                .inspect_err(|_| tally.differing += 1),
+            Subject::NoProgram => match remove(&self.file, "only programs have listings", review) {
+                Err(failed) if failed.code == Code::Found => {
+                    say(format!(
+                        "note: {} is not compared, because only programs have listings; `pasc listing --accept` removes it",
+                        self.file.display()
+                    ));
+                    Ok(())
+                }
+                removed => removed,
+            },
+        }
+    }
+}
+
+impl Tally {
+    pub(crate) fn summary(&self) -> String {
+        let written = match self.written {
+            0 => String::new(),
+            written => format!(", {written} written"),
+        };
+        let broken = match self.broken {
+            0 => String::new(),
+            broken => format!(", {} with errors", count(broken, "program")),
+        };
+        format!(
+            "{} unchanged{written}, {} changed or missing{broken}",
+            count(self.same, "listing"),
+            self.differing
+        )
+    }
 }
 
 /// The files of a folder that get a listing. Format 1 was written for every file. So if a module has a listing in
@@ -103,25 +176,30 @@ pub(crate) fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
 }
 
 /// Compares or accepts the listing of a program.
-fn one(
-    path: &Path,
-    extension: Extension,
-    review: &Review,
-    tally: &mut Tally,
-) -> Result<(), Failed> {
+fn compare(path: &Path, kept: &Path, review: &Review, tally: &mut Tally) -> Result<(), Failed> {
     let program = crate::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
     let now = listing::text(&program);
-    let kept = listing::find(path, extension);
     let shown = path.display();
-    let old = match listing::read(&kept) {
+    let old = match listing::read(kept) {
         Ok(old) => Some(old),
         Err(error) if error.kind() == std::io::ErrorKind::NotFound => None,
+        // It is not text any more, and so has no header.
+        Err(error) if error.kind() == std::io::ErrorKind::InvalidData => Some(String::new()),
         Err(error) => return Err(Failed::read(kept.display(), &error)),
     };
-    let style = Style {
-        coloured: coloured(),
-        is_full: Some(review.is_full),
-    };
+    if let Some(format) = old
+        .as_deref()
+        .and_then(listing::format)
+        .filter(|format| *format > listing::FORMAT)
+    {
+        tally.differing += 1;
+        let text = format!(
+            "{shown}: its format is {format}, and this version of pasc writes {}; use a newer pasc",
+            listing::FORMAT
+        );
+        return Err(Failed::new(Code::Found, text));
+    }
+    let style = Style::of_command(coloured(), review.is_full);
     let is_outdated =
         review.may_accept() && old.as_deref().and_then(listing::format) != Some(listing::FORMAT);
     let (problem, lines) = match old
@@ -158,7 +236,7 @@ fn one(
             "its listing would be too large to read again",
         ));
     }
-    replace_file(&kept, file.as_bytes())?;
+    replace_file(kept, file.as_bytes())?;
     if program.handlers.is_empty() {
         say(format!(
             "warning: {shown} has no handler, so its listing has no code. Its functions appear in the listings of the programs that use them"
@@ -175,46 +253,17 @@ fn one(
 /// The crate insta also names its files `.snap`, and those must not be removed.
 fn is_ours(kept: &Path) -> bool {
     kept.extension().is_some_and(|it| it == "listing")
-        || listing::read(kept).is_ok_and(|file| listing::is_listing(&file))
+        || listing::read(kept).is_ok_and(|file| listing::format(&file).is_some())
 }
 
-/// A listing that an earlier release wrote for a module or test file. It does not fail the comparison.
-fn stale(kept: &Path, review: &Review) -> Result<(), Failed> {
+fn remove(kept: &Path, reason: &str, review: &Review) -> Result<(), Failed> {
     let shown = kept.display();
-    if review
-        .accept(removal(kept, "only programs have listings"))
-        .is_ok()
-    {
-        std::fs::remove_file(kept).map_err(|error| Failed::write(kept.display(), &error))?;
-        say(format!(
-            "{shown}: removed, because only programs have listings"
-        ));
-    } else {
-        say(format!(
-            "note: {shown} is not compared, because only programs have listings; `pasc listing --accept` removes it"
-        ));
-    }
-    Ok(())
-}
-
-/// A listing whose program is gone.
-fn orphan(kept: &Path, review: &Review, tally: &mut Tally) -> Result<Code, Failed> {
-    if let Err(failed) = review.accept(removal(kept, "its program is gone")) {
-        tally.differing += 1;
-        return Ok(failed.report());
-    }
-    std::fs::remove_file(kept).map_err(|error| Failed::write(kept.display(), &error))?;
-    say(format!(
-        "{}: removed, because its program is gone",
-        kept.display()
-    ));
-    Ok(Code::Done)
-}
-
-fn removal(kept: &Path, reason: &str) -> Change<'static> {
-    Change {
-        summary: format!("{}: {reason}", kept.display()),
+    review.accept(Change {
+        summary: format!("{shown}: {reason}"),
         lines: "",
         advice: "`pasc listing --accept` removes it".to_owned(),
-    }
+    })?;
+    std::fs::remove_file(kept).map_err(|error| Failed::write(&shown, &error))?;
+    say(format!("{shown}: removed, because {reason}"));
+    Ok(())
 }

@@ -39,10 +39,12 @@ pub fn hide_warnings() {
 /// The program as a server runs it, whether or not this command prints the values of `debug`.
 #[doc(hidden)]
 pub fn without_debug(path: &Path) -> Result<Program, Failed> {
-    let before = KEEPS_DEBUG.swap(false, Ordering::Relaxed);
-    let program = program(path);
-    KEEPS_DEBUG.store(before, Ordering::Relaxed);
-    program
+    match load(path)? {
+        Loaded::Source(source) => {
+            Ok(compiled_with(path, source, Build::Optimised, true, Extras::default())?.0)
+        }
+        Loaded::Built(program) => intact(&program, path).map(|()| *program),
+    }
 }
 
 fn extras() -> Extras {
@@ -143,7 +145,45 @@ pub fn with_coverage(path: &Path, build: Build) -> Result<Program, Failed> {
         },
     );
     let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
-    show(&compiled.warnings, &source);
+    if !HIDES_WARNINGS.load(Ordering::Relaxed) {
+        show(&compiled.warnings, &source);
+    }
+    intact(&compiled.program, path)?;
+    source.name_files(&mut compiled.program);
+    Ok(compiled.program)
+}
+
+/// The title of the invariant that [`watching`] adds.
+pub(crate) const WATCH: &str = "--changes";
+
+/// The program of a source file, with a last invariant that reports the value of an expression as `debug` does.
+pub(crate) fn watching(path: &Path, build: Build, expression: &str) -> Result<Program, Failed> {
+    let Loaded::Source(source) = load(path)? else {
+        return Err(Failed::usage(format!(
+            "{}: `--changes` needs the source of the program",
+            path.display()
+        )));
+    };
+    // The program's own errors come first.
+    runnable(path, build)?;
+    let text = format!(
+        "{}\ninvariant \"{WATCH}\" {{\ndebug(({expression}))\ntrue\n}}\n",
+        source.text
+    );
+    let source = SourceFile::new(&source.name, text).with_modules(source.modules);
+    let extras = Extras {
+        debug: true,
+        ..Extras::default()
+    };
+    let mut compiled = testing::compile(&source, build == Build::Optimised, extras).map_err(|found| {
+        let first = found.iter().find(|diagnostic| diagnostic.is_error());
+        let problem = first.map_or("", |error| &error.message);
+        let hint = first.and_then(|error| error.hint.as_ref()).map(|hint| format!("\n   = {hint}"));
+        Failed::usage(format!(
+            "`--changes` cannot read `{expression}`: {problem}{}\n   = write the path as the program would, in quotes for the shell: --changes 'accounts[\"ann\"].cents'",
+            hint.unwrap_or_default()
+        ))
+    })?;
     intact(&compiled.program, path)?;
     source.name_files(&mut compiled.program);
     Ok(compiled.program)
@@ -211,11 +251,21 @@ pub fn compiled(
     build: Build,
     shows_warnings: bool,
 ) -> Result<(Program, Option<SourceFile>), Failed> {
+    compiled_with(path, source, build, shows_warnings, extras())
+}
+
+fn compiled_with(
+    path: &Path,
+    source: SourceFile,
+    build: Build,
+    shows_warnings: bool,
+    extras: Extras,
+) -> Result<(Program, Option<SourceFile>), Failed> {
     // The members of a service would each print the same values, so only the simulator's model does.
     let is_member = source.modules.iter().any(|it| it.name == SERVICE_MODULE);
     let compile = || match build {
-        _ if extras().debug && !is_member => {
-            testing::compile(&source, build == Build::Optimised, extras())
+        _ if extras.debug && !is_member => {
+            testing::compile(&source, build == Build::Optimised, extras)
         }
         Build::Optimised => pasc_lang::compile(&source),
         Build::Unoptimised => pasc_lang::compile_unoptimised(&source),

@@ -6,6 +6,7 @@
 
 pub(crate) mod code_check;
 mod flip;
+mod inspect;
 mod printer;
 mod prompt;
 mod settings;
@@ -16,15 +17,15 @@ mod timeline;
 mod world;
 
 pub use flip::find_process;
+pub(crate) use inspect::{Question, Selector};
 pub(crate) use printer::{Format, Printing};
 pub(crate) use settings::{Job, Plan};
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
-#[doc(hidden)]
-pub use snapshot::Snapshots;
+pub(crate) use snapshot::Snapshots;
 pub(crate) use world::confirm_success;
 
 use crate::process::{Process, Subject, resume};
-use pasc_compare::{Builds, Comparison, Verdict};
+use pasc_compare::{Builds, Comparison, Effort, Verdict};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt::Deferred;
 use pasc_console::output::Standard;
@@ -76,15 +77,22 @@ pub fn run_compared(
     let snapshots = Snapshots {
         review: &Review::new(false, false),
         options: Vec::new(),
+        command: None,
+        transcript: None,
     };
-    run_from(None, &[(); 2].map(plan), builds, &snapshots)
+    run_from(
+        None,
+        &[(); 2].map(plan),
+        (builds, Effort::Unbounded),
+        &snapshots,
+    )
 }
 
 /// Like [`run_compared`], with a plan for each side. The first process can continue from a saved state.
 pub(crate) fn run_from(
     state: Option<Image>,
     plans: &[Plan; 2],
-    builds: &[Builds],
+    (builds, effort): (&[Builds], Effort),
     snapshots: &Snapshots,
 ) -> Result<Code, Failed> {
     let [plan, _] = plans;
@@ -114,7 +122,13 @@ pub(crate) fn run_from(
         .settings
         .expect
         .map(|path| Snapshot::open(path, plan.processes(), snapshots));
-    let mut world = world::World::new(sides, machines, comparisons, out, snapshot.transpose()?);
+    let mut world = world::World::new(
+        sides,
+        machines,
+        (comparisons, effort),
+        out,
+        snapshot.transpose()?,
+    );
     let _deferred = plan.job.defers_interrupt.then(Deferred::begin);
     let ended = world.feed();
     Ok(world.finish(ended, snapshots.review.project_command.is_none()))

@@ -1,5 +1,6 @@
 //! How to run a trace, and what to show.
 
+use super::inspect::Question;
 use super::printer::Printing;
 use crate::process::{Subject, TimersBy};
 use clap::ValueEnum;
@@ -44,6 +45,11 @@ pub(crate) struct Plan<'a> {
 }
 
 impl Plan<'_> {
+    /// Whether something else than stdout gets the outputs.
+    pub(super) fn withholds_outputs(&self) -> bool {
+        self.settings.expect.is_some() || self.job.question.is_some()
+    }
+
     pub(super) fn processes(&self) -> Vec<Whose<'_>> {
         self.subjects.iter().map(Subject::whose).collect()
     }
@@ -61,6 +67,8 @@ pub(crate) struct Job {
     pub(crate) printing: Printing,
     /// Whether Ctrl-C lets the run print what it has.
     pub(crate) defers_interrupt: bool,
+    /// What to print instead of the outputs.
+    pub(crate) question: Option<Question>,
 }
 
 /// The form of the outputs.

@@ -1,149 +1,366 @@
-//! Compares the outputs of a run with the file of `--expect`, and replaces that file if the change is accepted.
+//! Compares a run with the file of `--expect`, and replaces that file if the change is accepted.
 
+use super::side::Side;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Target, protect_inputs};
-use pasc_console::report::{coloured, say};
+use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
 use pasc_snapshots::difference::Style;
-use pasc_snapshots::expected::{Expected, Failure, options_line, read_options, split_checksum};
-use pasc_traces::{Whose, inputs};
+use pasc_snapshots::expected::{
+    Cause, Difference, Exact, FORMAT, Failure, Header, Kind, Loose, Source, Verdict,
+};
+use pasc_snapshots::expected::{resembles_snapshot, split_checksum};
+use pasc_traces::{Problem, Whose, inputs};
+use std::cell::RefCell;
 use std::path::Path;
 
-/// What happens to a file of expected outputs that differs.
-#[doc(hidden)]
-pub struct Snapshots<'a> {
-    pub review: &'a Review,
+/// What happens to the lines of a run that has a file of expected outputs.
+pub(crate) struct Snapshots<'a> {
+    pub(crate) review: &'a Review,
     /// The options that a later run of the trace needs.
-    pub options: Vec<String>,
+    pub(crate) options: Vec<String>,
+    /// The command that runs only this trace, if it is not the one that the user has typed.
+    pub(crate) command: Option<String>,
+    /// Gets the lines instead of the file, which is then not opened.
+    pub(crate) transcript: Option<&'a RefCell<String>>,
+}
+
+enum Comparison<'a> {
+    Exact(Exact<'a>),
+    /// With the input at which the first difference has shown.
+    Loose(Loose<'a>, Option<Cause>),
+    /// There is only a new file to write.
+    None,
 }
 
 pub(super) struct Snapshot<'a> {
     name: String,
-    expected: Expected<'a>,
-    review: &'a Review,
+    settings: &'a Snapshots<'a>,
+    comparison: Comparison<'a>,
     /// Why the file would be written even if the outputs are the same.
-    other_change: Option<&'static str>,
+    other_change: Option<String>,
     /// The new file, if it may be accepted.
     new: Option<Target>,
-    /// Checksums would make every later line change with one new output, so only a file that has them keeps them.
-    has_checksums: bool,
     /// The options that the file records, if they are not those of this run.
     other_options: Option<String>,
+    /// The line of an event, which waits for its first effect.
+    event: Option<String>,
+}
+
+/// How a comparison has ended, unless it has failed.
+#[derive(PartialEq)]
+pub(super) enum Ending {
+    /// The file is loose, so it has not decided on the errors that it does not mention.
+    Passed,
+    /// The file has all errors of the run.
+    Complete,
 }
 
 impl<'a> Snapshot<'a> {
     pub(super) fn open(
         path: &Path,
         processes: Vec<Whose<'a>>,
-        snapshots: &Snapshots<'a>,
+        settings: &'a Snapshots<'a>,
     ) -> Result<Self, Failed> {
-        let (name, review) = (path.display().to_string(), snapshots.review);
-        let is_new = (review.may_accept() || review.project_command.is_some()) && !path.exists();
+        let review = settings.review;
         let mut snapshot = Snapshot {
-            expected: match is_new {
-                true => Expected::nothing(),
-                false => Expected::open(path, &name, processes)?,
-            },
-            name,
-            review,
-            other_change: is_new.then_some("does not exist yet"),
+            name: path.display().to_string(),
+            settings,
+            comparison: Comparison::None,
+            other_change: None,
             new: None,
-            has_checksums: false,
             other_options: None,
+            event: None,
         };
+        if settings.transcript.is_some() {
+            return Ok(snapshot);
+        }
         if review.may_accept() {
             protect_inputs(path)?;
-            if !is_new && !path.is_file() {
-                return Err(Failed::usage(format!(
-                    "{}: `--accept` needs a regular file",
-                    snapshot.name
-                )));
-            }
-            if snapshot.expected.holds_inputs()? {
-                return Err(Failed::usage(format!(
-                    "{}: this is a trace, which `--accept` would overwrite; name a file of expected outputs",
-                    snapshot.name
-                )));
-            }
-            let (has_checksums, options) = snapshot.expected.form()?;
-            if !is_new && options != snapshots.options {
-                snapshot.other_change = Some("records other options");
-                snapshot.other_options = Some(options.join(" ")).filter(|it| !it.is_empty());
-            }
-            snapshot.has_checksums = has_checksums;
-            snapshot
-                .new
-                .insert(Target::replace(path)?)
-                .write(options_line(&snapshots.options).as_bytes())?;
+        }
+        if (review.may_accept() || review.project_command.is_some()) && !path.exists() {
+            snapshot.other_change = Some("does not exist yet".to_owned());
+            snapshot.comparison =
+                Comparison::Exact(Exact::new(Source::empty(&snapshot.name), processes));
+        } else {
+            snapshot.read(path, processes)?;
+        }
+        if review.may_accept() {
+            snapshot.new = Some(Target::replace(path)?);
+            snapshot.write(&Header::line(&settings.options))?;
         } else {
             inputs::note(path);
-            // A pipe can be read only once, and a damaged file is reported when the comparison reaches it.
-            let options = path.is_file().then(|| read_options(path).ok()).flatten();
-            let other = options.filter(|it| !it.is_empty() && *it != snapshots.options);
-            snapshot.other_options = other.map(|it| it.join(" "));
         }
         Ok(snapshot)
+    }
+
+    /// Chooses the comparison by the header of the file.
+    fn read(&mut self, path: &Path, processes: Vec<Whose<'a>>) -> Result<(), Failed> {
+        let name = &self.name;
+        let may_accept = self.settings.review.may_accept();
+        if may_accept && !path.is_file() {
+            return Err(Failed::usage(format!(
+                "{name}: `--accept` needs a regular file"
+            )));
+        }
+        let mut source = Source::open(path, name)?;
+        let header = match source.header().cloned() {
+            Ok(header) => header,
+            Err(problem) if may_accept && resembles_snapshot(path) => {
+                Header::salvage(path).map_or(Ok(()), |header| refuse_newer(name, &header))?;
+                self.other_change = Some(format!("is damaged: {problem}"));
+                return Ok(());
+            }
+            Err(problem) => return Err(damaged(problem, !may_accept)),
+        };
+        refuse_newer(name, &header)?;
+        if may_accept && source.holds_inputs() {
+            return Err(Failed::usage(format!(
+                "{name}: this is a trace, which `--accept` would overwrite; name a file of expected outputs"
+            )));
+        }
+        if header.options != self.settings.options {
+            self.other_options =
+                Some(header.options.join(" ")).filter(|options| !options.is_empty());
+            self.other_change = may_accept.then(|| "records other options".to_owned());
+        }
+        self.comparison = if header.is_exact() {
+            Comparison::Exact(Exact::new(source, processes))
+        } else {
+            self.other_change = may_accept.then(|| {
+                format!("is not in format {FORMAT}, which also has the inputs and the final state")
+            });
+            Comparison::Loose(Loose::new(source, processes), None)
+        };
+        Ok(())
     }
 
     pub(super) fn may_accept(&self) -> bool {
         self.new.is_some()
     }
 
-    pub(super) fn output(&mut self, line: &str) -> Result<(), Failed> {
-        self.expected.take(line)?;
-        match (&mut self.new, self.has_checksums) {
-            (None, _) => Ok(()),
-            (Some(new), true) => new.write(format!("{line}\n").as_bytes()),
-            (Some(new), false) => new.write((split_checksum(line).0 + "\n").as_bytes()),
+    /// Whether the run is compared or saved with its inputs and its state.
+    pub(super) fn is_exact(&self) -> bool {
+        self.may_accept() || !matches!(self.comparison, Comparison::Loose(..))
+    }
+
+    /// Takes the input that a side is about to run.
+    pub(super) fn input(&mut self, side: &Side) -> Result<(), Failed> {
+        if self.is_exact() {
+            match side.input_line() {
+                (Kind::Event, line) => self.event = Some(line),
+                (kind, line) => self.take_input(kind, &line, side)?,
+            }
         }
+        Ok(())
+    }
+
+    fn take_input(&mut self, kind: Kind, line: &str, side: &Side) -> Result<(), Failed> {
+        self.event = None;
+        self.write(line)?;
+        self.compare(side, |comparison| match comparison {
+            Comparison::Exact(exact) => exact.input(kind, line, side.cause()),
+            _ => Ok(()),
+        })
+    }
+
+    fn begin_effect(&mut self, side: &Side) -> Result<(), Failed> {
+        self.event
+            .take()
+            .map_or(Ok(()), |line| self.take_input(Kind::Event, &line, side))
+    }
+
+    pub(super) fn output(&mut self, line: &str, side: &Side) -> Result<(), Failed> {
+        self.begin_effect(side)?;
+        // One new output would change the checksums of all later ones.
+        let (bare, _) = split_checksum(line);
+        self.write(&bare)?;
+        self.compare(side, |comparison| match comparison {
+            Comparison::Exact(exact) => exact.output(&bare),
+            Comparison::Loose(loose, _) => loose.take(line),
+            Comparison::None => Ok(()),
+        })
     }
 
     /// Returns whether the file expects the failure.
-    pub(super) fn failure(&mut self, failure: &Failure) -> Result<bool, Failed> {
-        if let Some(new) = &mut self.new {
-            new.write((failure.line() + "\n").as_bytes())?;
-        }
-        let is_expected = self.expected.take_failure(failure)?;
-        if !is_expected && self.new.is_some() && failure.is_refusal() {
-            self.other_change.get_or_insert("lacks a refusal");
-        }
-        Ok(is_expected)
+    pub(super) fn failure(&mut self, failure: &Failure, side: &Side) -> Result<bool, Failed> {
+        self.begin_effect(side)?;
+        self.write(&failure.line())?;
+        self.compare(side, |comparison| match comparison {
+            Comparison::Exact(exact) => exact.failure(failure),
+            Comparison::Loose(loose, _) => loose.take_failure(failure),
+            Comparison::None => Ok(false),
+        })
     }
 
-    /// Returns whether the file was replaced. That never happens after a run that was cut off, of which nothing further is expected.
-    pub(super) fn finish(self, cut_off: bool) -> Result<bool, Failed> {
-        let (name, review) = (self.name, self.review);
-        let style = Style {
-            coloured: coloured(),
-            is_full: Some(review.is_full),
+    /// Takes a line of the final state.
+    pub(super) fn state(&mut self, line: &str, side: &Side) -> Result<(), Failed> {
+        self.write(line)?;
+        self.compare(side, |comparison| match comparison {
+            Comparison::Exact(exact) => exact.state(line),
+            _ => Ok(()),
+        })
+    }
+
+    fn write(&mut self, line: &str) -> Result<(), Failed> {
+        if let Some(transcript) = self.settings.transcript {
+            transcript.borrow_mut().extend([line, "\n"]);
+        }
+        self.new
+            .iter_mut()
+            .try_for_each(|new| new.write(format!("{line}\n").as_bytes()))
+    }
+
+    fn compare<T: Default>(
+        &mut self,
+        side: &Side,
+        step: impl FnOnce(&mut Comparison) -> Result<T, Problem>,
+    ) -> Result<T, Failed> {
+        let result = step(&mut self.comparison);
+        if let Comparison::Loose(loose, first @ None) = &mut self.comparison
+            && loose.differs()
+        {
+            *first = Some(side.cause());
+        }
+        result.or_else(|problem| self.give_up(problem).map(|()| T::default()))
+    }
+
+    /// A damaged file cannot be compared, but it can be replaced.
+    fn give_up(&mut self, problem: Problem) -> Result<(), Failed> {
+        self.comparison = Comparison::None;
+        self.other_change = Some(format!("is damaged: {problem}"));
+        if self.may_accept() {
+            Ok(())
+        } else {
+            Err(damaged(problem, true))
+        }
+    }
+
+    /// The file is never replaced after a run that was cut off, of which nothing further is expected.
+    pub(super) fn finish(mut self, is_cut_off: bool) -> Result<Ending, Failed> {
+        let ending = if self.is_exact() && !is_cut_off {
+            Ending::Complete
+        } else {
+            Ending::Passed
         };
-        let (summary, lines) = match (self.expected.finish_in(cut_off, style)?, self.other_change) {
-            (None, None) => return Ok(false),
-            (lines, Some(change)) => (format!("{name} {change}"), lines.unwrap_or_default()),
-            (Some(lines), None) => (
-                format!("the outputs differ from {name} (- expected, + sent)"),
-                lines,
-            ),
+        let difference = self
+            .difference(is_cut_off)
+            .or_else(|problem| self.give_up(problem).map(|()| None))?;
+        let name = &self.name;
+        let summary = match (&difference, &self.other_change) {
+            (None, None) => return Ok(ending),
+            (_, Some(_)) if is_cut_off && self.may_accept() => {
+                say(format!(
+                    "note: saved nothing in {name}, because the run stopped early"
+                ));
+                return Ok(ending);
+            }
+            (None, Some(_)) if is_cut_off => return Ok(ending),
+            (_, Some(change)) => format!("{name} {change}"),
+            (Some(_), None) => format!("the run differs from {name} (- expected, + got)"),
         };
-        if let Some(options) = self.other_options {
+        if let Some(options) = &self.other_options {
             say(format!(
                 "note: {name} was recorded with other options: {options}"
             ));
         }
-        if cut_off {
+        let lines = difference
+            .map(|difference| self.with_hints(difference))
+            .unwrap_or_default();
+        if is_cut_off {
             return Err(Failed::new(
                 Code::Found,
                 format!("{summary}\n{lines}").trim_end(),
             ));
         }
-        let advice = "if the new outputs are right, `--accept` saves them".to_owned();
-        review.accept(Change {
+        self.settings.review.accept(Change {
             summary,
             lines: &lines,
-            advice,
+            advice: "if this is right, `--accept` saves it".to_owned(),
         })?;
         self.new.map(Target::finish).transpose()?;
         say(format!("{name}: saved the outputs"));
-        Ok(true)
+        Ok(Ending::Complete)
     }
+
+    fn difference(&mut self, is_cut_off: bool) -> Result<Option<Difference>, Problem> {
+        let style = Style::of_command(coloured(), self.settings.review.is_full);
+        match std::mem::replace(&mut self.comparison, Comparison::None) {
+            Comparison::Exact(exact) => match exact.finish(is_cut_off, style)? {
+                Verdict::Differs(difference) => return Ok(Some(difference)),
+                Verdict::OtherInputs if self.may_accept() => {
+                    _ = self
+                        .other_change
+                        .get_or_insert("has other inputs".to_owned())
+                }
+                Verdict::OtherInputs if self.other_change.is_none() => say(format!(
+                    "note: the inputs differ from those in {}, but have the same effects; `--accept` updates them",
+                    self.name
+                )),
+                Verdict::OtherInputs | Verdict::Same => {}
+            },
+            Comparison::Loose(loose, first) => {
+                let place = first
+                    .as_ref()
+                    .map(|cause| format!("the first difference shows at {}\n", cause.place));
+                return Ok(loose.finish(is_cut_off, style)?.map(|lines| Difference {
+                    lines: lines + &place.unwrap_or_default(),
+                    first_input: first.map(|cause| cause.selector),
+                    first_path: None,
+                }));
+            }
+            Comparison::None => {}
+        }
+        Ok(None)
+    }
+
+    /// The lines of a difference, and the commands that lead to its cause.
+    fn with_hints(&self, difference: Difference) -> String {
+        let mut lines = difference.lines;
+        if self.other_change.is_none() {
+            lines.extend(difference.first_input.map(|input| {
+                format!(
+                    "  {} shows what the first of these inputs did\n",
+                    self.command("--explain", &input)
+                )
+            }));
+            lines.extend(difference.first_path.map(|path| {
+                format!(
+                    "  {} lists the inputs that changed this part of the state\n",
+                    self.command("--changes", &path)
+                )
+            }));
+        }
+        lines
+    }
+
+    /// How to run this trace again with a further option.
+    pub(super) fn command(&self, option: &str, value: &str) -> String {
+        match &self.settings.command {
+            Some(command) => format!("`{command} {option} {}`", quoted(value)),
+            None => format!("`{option} {}`", quoted(value)),
+        }
+    }
+}
+
+fn refuse_newer(name: &str, header: &Header) -> Result<(), Failed> {
+    match header.format {
+        ..=FORMAT => Ok(()),
+        format => Err(Failed::file(
+            name,
+            format!(
+                "its format is {format}, and this version of pasc knows only {FORMAT}; use a newer pasc"
+            ),
+        )),
+    }
+}
+
+fn damaged(problem: Problem, advises_accept: bool) -> Failed {
+    let is_malformed = matches!(problem, Problem::Malformed(_));
+    let mut failed = Failed::from(problem);
+    if is_malformed && advises_accept {
+        failed.text +=
+            "\n   = restore the file from version control, or let `--accept` write it again";
+    }
+    failed
 }

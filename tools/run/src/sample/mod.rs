@@ -16,10 +16,9 @@ use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;
-use pasc_snapshots::expected::{options_line, split_checksum};
 use pasc_traces::foreign::{self, Found, Member, Members, Options, Raw, Records, Stream};
 use pasc_traces::spelling::names::alike;
-use pasc_traces::{Files, Problem, Reader, jsonl};
+use pasc_traces::{Files, Problem, Reader};
 use shape::{Object, Survey};
 use std::path::{Path, PathBuf};
 
@@ -176,8 +175,8 @@ impl Sample {
         skipping.into_iter().chain(self.args.words()).collect()
     }
 
-    /// Checks that the program reads the whole file, and returns the expected outputs of the copy.
-    pub fn check(&mut self, subject: &Subject) -> Result<String, Failed> {
+    /// Checks that the program reads the whole file, and can handle the records of the copy.
+    pub fn check(&mut self, subject: &Subject) -> Result<(), Failed> {
         let options = self.args.options_for(&[&subject.program])?;
         let mut whole = Reader::open_files(
             Files::new([self.path.clone()], options.clone()),
@@ -202,27 +201,20 @@ impl Sample {
         files.open = std::rc::Rc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
         let mut copy = Reader::open_files(files, vec![subject.whose()])?;
         let mut process = subject.start(ModeName::Lockstep)?;
-        let mut expected = options_line(&self.words());
         while let Some(record) = crate::trace::next_record(&mut copy, self.skips_malformed)? {
             // These handlers do not read the time, and this way no record is late.
             let record = pasc_traces::Record::new(record.ordinal, 0, record.frame);
             let handled = process
                 .handle(&record)
                 .map_err(|failure| crate::process::ended(&self.trace.0, &failure))?;
-            let Outcome::Done(sent) = handled else {
+            if !matches!(handled, Outcome::Done(_)) {
                 return Err(Failed::file(
                     self.path.display(),
                     "a record is too large for a message; if the records are in an array inside it, name that with `--records`",
                 ));
-            };
-            for frame in sent {
-                expected += &(split_checksum(
-                    jsonl::output_line(subject.whose(), &frame, false).trim_end(),
-                )
-                .0 + "\n");
             }
         }
-        Ok(expected)
+        Ok(())
     }
 }
 

@@ -2,7 +2,7 @@
 
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{coloured, count, say};
-use pasc_snapshots::difference::Sides;
+use pasc_snapshots::sides::Sides;
 use pasc_traces::{Reader, Whose, jsonl};
 use std::path::Path;
 

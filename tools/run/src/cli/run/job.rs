@@ -68,6 +68,9 @@ impl RunArgs {
             defers_interrupt: !review.may_accept()
                 && review.project_command.is_none()
                 && !self.coverage.is_wanted(),
+            question: self.inspect.question(&Vec::from_iter(
+                subjects.iter().map(|subject| subject.whose().own),
+            )),
         })
     }
 
@@ -95,6 +98,16 @@ impl RunArgs {
         } else if is_csv && (self.state.is_some() || self.stats == Some(StatsForm::Json)) {
             Some(
                 "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`",
+            )
+        } else if self.inspect.is_given()
+            && (self.accept
+                || self.checksums
+                || is_csv
+                || self.coverage.is_wanted()
+                || self.compare)
+        {
+            Some(
+                "`--explain` and `--changes` print their answer instead of the outputs; leave out `--accept`, `--checksums`, `--output`, `--coverage` and `--compare`",
             )
         } else if self.checksums && self.output == Format::Frames {
             Some(

@@ -3,11 +3,14 @@
 mod job;
 mod plan;
 mod recorded;
+mod saved;
 
-pub use recorded::{options_for, reads_foreign};
+pub(crate) use recorded::{options_for, reads_foreign};
+pub use saved::{NoNode, SavedTrace};
 
 use super::coverage::CoverageArgs;
 use super::files::FileArgs;
+use super::inspect::InspectArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
 use crate::cli::{PROGRAM, assignment, placement};
@@ -16,14 +19,15 @@ use crate::load;
 use crate::process::{Subject, TimersBy};
 use crate::run::{Format, Snapshots, StateForm, StatsForm, code_check};
 use clap::Args;
-use pasc_compare::Builds;
+use pasc_compare::{Builds, Effort};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::say;
+use pasc_console::report::{record, say};
 use pasc_console::review::Review;
 use pasc_host::guard::twice;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
 use pasc_vm::record::contents::Contents;
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 /// Headings in the help.
@@ -38,16 +42,20 @@ Examples:
   Read each row of another system's file as a `Payment`, and print the replies as CSV:
     pasc run bank.pasc --trace statement.csv --as Payment --output csv
 
-  Save the output, then check that a later run prints the same:
+  Save the outputs and the final state, then check that a later run gives the same:
     pasc run bank.pasc --trace trace.jsonl --expect expected.jsonl --accept
     pasc run bank.pasc --trace trace.jsonl --expect expected.jsonl
+
+  Find out what the input on line 517 did, and which inputs changed a part of the state:
+    pasc run bank.pasc --trace trace.jsonl --explain 517
+    pasc run bank.pasc --trace trace.jsonl --changes total
 
   Flip bit 5 of the variable `total` just before the program handles the fourth input:
     pasc run bank.pasc --trace trace.jsonl --flip 4:state.total:5";
 
 // Defaults are literals, because `default_value_t` keeps its text in a variable that both sides of a run would share.
 /// Run a program on recorded messages, and print the messages that it sends
-#[derive(Args, PartialEq)]
+#[derive(Args, Clone, PartialEq)]
 #[command(after_help = RUN_EXAMPLES)]
 pub struct RunArgs {
     /// Program to run: a source file, or a file that `pasc build` wrote
@@ -71,10 +79,10 @@ pub struct RunArgs {
     /// Whether to detect corruption; repeat the option to run the trace in each mode
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     mode: Vec<ModeName>,
-    /// Compare the output with this file instead of printing it; exit 1 if they differ
+    /// Compare the run with this file instead of printing its output; exit 1 if they differ. Without options of its own, the run uses those that `--accept` has recorded
     #[arg(long, value_name = "FILE", conflicts_with = "output")]
     expect: Option<PathBuf>,
-    /// With `--expect`: save the output, and any runtime errors and refusals, in that file
+    /// With `--expect`: save the options, each input with its outputs or its error, and the final state in that file
     #[arg(long, requires = "expect", conflicts_with_all = ["flip", "from"])]
     accept: bool,
     /// With `--expect`: show the whole difference, however long
@@ -154,6 +162,8 @@ pub struct RunArgs {
     malformed: Option<String>,
     #[command(flatten)]
     files: FileArgs,
+    #[command(flatten)]
+    inspect: InspectArgs,
     /// Flip a bit just before the program handles an input
     ///
     /// INPUT is the number of the input, starting at 1. BIT is the number of the bit, starting at 0. PLACE can be:
@@ -194,6 +204,32 @@ pub trait NodeSupport {
     fn check_cluster_file(&self, path: &Path) -> Result<(), Failed>;
 }
 
+/// What a run gets from its caller, besides the arguments.
+struct Session<'a> {
+    node: &'a dyn NodeSupport,
+    review: &'a Review,
+    /// Of `--compare`. With a bounded effort, a program without an unoptimised build is not compared.
+    effort: Effort,
+    /// See [`Snapshots`].
+    command: Option<String>,
+    transcript: Option<&'a RefCell<String>>,
+    /// Gets the lines that ran, instead of a report.
+    coverage: Option<&'a RefCell<Coverage>>,
+}
+
+impl<'a> Session<'a> {
+    fn new(node: &'a dyn NodeSupport, review: &'a Review) -> Session<'a> {
+        Session {
+            node,
+            review,
+            effort: Effort::Unbounded,
+            command: None,
+            transcript: None,
+            coverage: None,
+        }
+    }
+}
+
 /// Takes the results of parsing the command line twice, one for each side of the run.
 pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> {
     let compare = || twice("an argument", |side| Ok::<_, Failed>(both[side]));
@@ -208,14 +244,17 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
         // If the file is also the program or the trace, reading that protects it again.
         pasc_traces::inputs::release(expected);
     }
-    let ended = run_reviewed(both, node, &Review::new(args.accept, args.full));
+    let completed = twice("an argument", |side| recorded::completed(both[side]))?;
+    let review = Review::new(args.accept, args.full);
+    let ended = run_reviewed(completed.each_ref(), &Session::new(node, &review));
     compare()?;
+    twice("an argument", |side| Ok::<_, Failed>(&completed[side]))?;
     if ended.is_err() {
         code_check::check()?;
     }
     match (
         crate::run::confirm_success(ended),
-        recorded::forgotten(args),
+        recorded::forgotten(&completed[0]),
     ) {
         (Err(failed), Some(advice)) if failed.code == Code::Io => {
             Err(Failed::io(format!("{}\n   = {advice}", failed.text)))
@@ -228,23 +267,7 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
     }
 }
 
-/// Runs a trace of a project, with the options that its file of expected outputs has recorded.
-#[doc(hidden)]
-pub fn run_recorded(
-    [program, trace, expected]: [&Path; 3],
-    node: &dyn NodeSupport,
-    review: &Review,
-) -> Result<Code, Failed> {
-    pasc_traces::inputs::release(expected);
-    let parse = || recorded::arguments(program, trace, expected);
-    run_reviewed([&parse()?, &parse()?], node, review)
-}
-
-fn run_reviewed(
-    both: [&RunArgs; 2],
-    node: &dyn NodeSupport,
-    review: &Review,
-) -> Result<Code, Failed> {
+fn run_reviewed(both: [&RunArgs; 2], session: &Session) -> Result<Code, Failed> {
     let [args, _] = both;
     if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
         let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
@@ -254,11 +277,11 @@ fn run_reviewed(
         return Err(Failed::usage(conflict));
     }
     if args.two_cores {
-        node.use_two_cores()?;
+        session.node.use_two_cores()?;
     }
     load::keep_debug();
     if let [mode] = args.mode[..] {
-        return run_in(mode, both, node, review);
+        return run_in(mode, both, session);
     }
     if args.traces().any(|trace| {
         trace.as_os_str() == "-" || trace.metadata().is_ok_and(|found| !found.is_file())
@@ -270,7 +293,7 @@ fn run_reviewed(
     let mut result = Code::Done;
     for &mode in &args.mode {
         say(format!("== {}", mode.label()));
-        let code = run_in(mode, both, node, review)?;
+        let code = run_in(mode, both, session)?;
         if result == Code::Done {
             result = code;
         }
@@ -278,29 +301,28 @@ fn run_reviewed(
     Ok(result)
 }
 
-fn run_in(
-    mode: ModeName,
-    both: [&RunArgs; 2],
-    node: &dyn NodeSupport,
-    review: &Review,
-) -> Result<Code, Failed> {
+fn run_in(mode: ModeName, both: [&RunArgs; 2], session: &Session) -> Result<Code, Failed> {
     let [args, _] = both;
     let snapshots = Snapshots {
-        review,
+        review: session.review,
         options: recorded::options(args),
+        command: session.command.clone(),
+        transcript: session.transcript,
     };
-    let mut plans = plan::both(both, mode, review)?;
-    let state = plan::resume(both, &mut plans, node)?;
+    let mut plans = plan::both(both, mode, session.review)?;
+    let state = plan::resume(both, &mut plans, session.node)?;
     let subjects = &plans[0].subjects;
-    let files = plan::files(args)?;
-    let compared = files.iter().zip(subjects).filter(|_| args.compare);
-    let unoptimised =
-        compared.map(|((_, path), subject)| load::unoptimised(path, &subject.program));
-    let unoptimised = unoptimised.collect::<Result<Vec<_>, _>>()?;
+    let unoptimised = unoptimised_builds(args, subjects, session.effort)?;
     let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
         Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
     });
-    let builds = builds.collect::<Result<Vec<_>, _>>()?;
+    let builds = match builds.collect::<Result<Vec<_>, _>>() {
+        Err(_) if session.effort == Effort::Bounded => Vec::new(),
+        builds => builds?,
+    };
+    if args.compare && builds.is_empty() {
+        say("note: the program has no unoptimised build to compare with");
+    }
     let covered = subjects
         .first()
         .map(|it| &it.program)
@@ -312,15 +334,24 @@ fn run_in(
             "coverage needs the source of a program with handlers, and all processes must run that program",
         ));
     }
-    let (code, observed) =
-        observer::collect(|| crate::run::run_from(state, &plans, &builds, &snapshots));
+    let (code, observed) = observer::collect(|| {
+        crate::run::run_from(state, &plans, (&builds, session.effort), &snapshots)
+    });
     if let Some(program) = covered.filter(|_| code.is_ok()) {
-        let mut coverage = Coverage::default();
-        coverage.add(program, &observed.reached);
-        args.coverage.report(&coverage)?;
+        let own = RefCell::default();
+        session
+            .coverage
+            .unwrap_or(&own)
+            .borrow_mut()
+            .add(program, &observed.reached);
+        if session.coverage.is_none() {
+            args.coverage.report(&own.borrow())?;
+        }
     }
     drop(builds);
-    if matches!(code, Ok(Code::Found)) && !args.accept && may_expect_released_layout(args, subjects)
+    if matches!(code, Ok(Code::Found))
+        && !session.review.may_accept()
+        && may_expect_released_layout(args, subjects, session.effort)
     {
         say(
             "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
@@ -329,17 +360,41 @@ fn run_in(
             .iter_mut()
             .flat_map(|plan| &mut plan.subjects)
             .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return crate::run::run_from(None, &plans, &[], &snapshots);
+        return crate::run::run_from(None, &plans, (&[], session.effort), &snapshots);
     }
     code
 }
 
+fn unoptimised_builds(
+    args: &RunArgs,
+    subjects: &[Subject],
+    effort: Effort,
+) -> Result<Vec<pasc_vm::Program>, Failed> {
+    let files = plan::files(args)?;
+    let compared = files.iter().zip(subjects).filter(|_| args.compare);
+    let compile = || {
+        compared
+            .map(|((_, path), subject)| load::unoptimised(path, &subject.program))
+            .collect()
+    };
+    match effort {
+        Effort::Unbounded => compile(),
+        Effort::Bounded => record(false, compile).0.or(Ok(Vec::new())),
+    }
+}
+
 /// Outputs that were saved with an earlier release must keep passing. The trace has to be read twice for that.
-fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject]) -> bool {
+fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject], effort: Effort) -> bool {
     let measures =
         |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
-    let checks_more = args.compare || args.check || args.from.is_some() || !args.flip.is_empty();
-    args.expect.as_deref().is_some_and(Path::is_file)
+    let checks_more = args.compare && effort == Effort::Unbounded
+        || args.check
+        || args.from.is_some()
+        || !args.flip.is_empty();
+    let is_loose = |file: &Path| {
+        file.is_file() && recorded::header(file).is_ok_and(|header| !header.is_exact())
+    };
+    args.expect.as_deref().is_some_and(is_loose)
         && args.traces().all(|trace| trace.is_file())
         && !checks_more
         && subjects.iter().any(measures)

@@ -5,7 +5,7 @@ use crate::cli::mode::ModeName;
 use crate::cli::process::{limits, params};
 use crate::load;
 use crate::process::Subject;
-use crate::run::{OutputForm, Plan, Settings, find_process};
+use crate::run::{OutputForm, Plan, Question, Settings, find_process};
 use pasc_console::exit::Failed;
 use pasc_console::review::Review;
 use pasc_host::guard::{Damaged, twice};
@@ -24,14 +24,21 @@ pub(super) fn both<'a>(
     let [args, _] = both;
     let files = twice("an argument", |side| files(both[side]))?;
     twice("a limit", |side| limits(&both[side].limit))?;
-    let load = if args.coverage.is_wanted() {
-        load::with_coverage
-    } else {
-        load::runnable
-    };
+    let question = args.inspect.question(&Vec::from_iter(
+        files[0].iter().map(|(address, _)| address.as_str()),
+    ));
+    let build = args.optimise.build();
     let programs = files[0]
         .iter()
-        .map(|(_, file)| load(file, args.optimise.build()));
+        .enumerate()
+        .map(|(process, (_, file))| match &question {
+            Some(Question::Changes(watched, path)) if *watched == process => {
+                load::watching(file, build, path)
+            }
+            Some(Question::Explain(_)) => load::with_coverage(file, build),
+            _ if args.coverage.is_wanted() => load::with_coverage(file, build),
+            _ => load::runnable(file, build),
+        });
     let programs = programs.collect::<Result<Vec<_>, _>>();
     // A damaged name could have led to another file.
     twice("an argument", |side| Ok::<_, Damaged>(&files[side]))?;
@@ -88,7 +95,7 @@ fn settings(args: &RunArgs, mode: ModeName) -> Settings<'_> {
         flips: &args.flip,
         // The job has the format.
         output: OutputForm::Jsonl,
-        expect: args.expect.as_deref(),
+        expect: args.expect.as_deref().filter(|_| !args.inspect.is_given()),
         state: args.state,
         stats: args.stats,
     }
@@ -133,8 +140,9 @@ fn subjects(
     let limits = limits(&args.limit)?;
     let mut processes = Vec::new();
     for (index, (address, file)) in files(args)?.iter().enumerate() {
-        // Senders must not know the hash key. But `--flip` has to do the same in each run, and its effect on a map depends on the key.
-        let keyed = if args.flip.is_empty() {
+        // Senders must not know the hash key. But a run that is meant to be repeated needs a fixed one: the effect of `--flip` on a
+        // map depends on the key, and so does a random choice from a map.
+        let keyed = if args.flip.is_empty() && args.expect.is_none() && !args.inspect.is_given() {
             Options::new(address, hash_key)
         } else {
             Options::reproducible(address)

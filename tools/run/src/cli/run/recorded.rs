@@ -1,4 +1,4 @@
-//! The options that a file of expected outputs records in its first line, so that `pasc test --all` can run its trace again.
+//! The options that a file of expected outputs records in its first line, so that its trace can run again without them.
 
 use super::RunArgs;
 use crate::cli::files::FileArgs;
@@ -7,7 +7,7 @@ use crate::process::TimersBy;
 use clap::{Args, Command, Parser};
 use pasc_console::exit::Failed;
 use pasc_console::report::quoted;
-use pasc_snapshots::expected::read_options;
+use pasc_snapshots::expected::{FORMAT, Header, Source, resembles_snapshot};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -22,13 +22,14 @@ const RECORDED: [&str; 14] = [
     "--timers",
     "--until",
     "--skip-malformed",
-    "--check",
+    CHECK,
     SERVICE,
     "--advance",
     "--only",
     "--trace",
 ];
 
+const CHECK: &str = "--check";
 const SERVICE: &str = "--as-service";
 
 /// Programs, and the files after the first trace, are named relative to the file of expected outputs.
@@ -67,7 +68,7 @@ pub(super) fn options(args: &RunArgs) -> Vec<String> {
         args.until.map(|it| format!("--until={it}")),
         (args.skip_malformed || args.malformed.as_deref() == Some("skip"))
             .then(|| "--skip-malformed".to_owned()),
-        args.check.then(|| "--check".to_owned()),
+        args.check.then(|| CHECK.to_owned()),
     ];
     options.extend(others.into_iter().flatten());
     options.extend(args.files.words());
@@ -94,16 +95,82 @@ fn is_for_files(option: &str) -> bool {
 }
 
 /// Whether these options read another system's records.
-pub fn reads_foreign(options: &[String]) -> bool {
+pub(crate) fn reads_foreign(options: &[String]) -> bool {
     options
         .iter()
         .any(|option| ["--as", "--type-field"].contains(&name_of(option)))
 }
 
+/// The header of a file of expected outputs, even if the file is damaged, as long as that leaves no doubt.
+pub(super) fn header(expected: &Path) -> Result<Header, Failed> {
+    let name = expected.display().to_string();
+    let read = Source::open(expected, &name)?.header().cloned();
+    read.or_else(|problem| {
+        let mut failed = Failed::from(problem);
+        if resembles_snapshot(expected) {
+            failed.text += "\n   = the options of the trace are lost with this line. Restore the file from version control, or give the options \
+                            again with `pasc run … --accept`; if the trace needs none, delete the file and accept it anew";
+        }
+        Header::salvage(expected).ok_or(failed)
+    })
+}
+
+/// A newer format may have options that this version does not know. The comparison refuses such a file.
+fn read_options(expected: &Path) -> Result<Vec<String>, Failed> {
+    let header = header(expected)?;
+    Ok(if header.format > FORMAT {
+        Vec::new()
+    } else {
+        header.options
+    })
+}
+
+/// The arguments of `pasc run` with the options that an exact file has recorded, unless the user has given others.
+pub(super) fn completed(args: &RunArgs) -> Result<RunArgs, Failed> {
+    let has_own = options(args).iter().any(|option| option != CHECK);
+    // A pipe can be read only once.
+    let Some(expected) = args
+        .expect
+        .as_deref()
+        .filter(|expected| expected.is_file() && !has_own)
+    else {
+        return Ok(args.clone());
+    };
+    let header = header(expected)?;
+    if header.format != FORMAT {
+        return Ok(args.clone());
+    }
+    let recorded = arguments(
+        args.file.as_deref(),
+        &args.trace[0],
+        expected,
+        &header.options,
+    )?;
+    Ok(RunArgs {
+        file: recorded.file,
+        trace: recorded.trace,
+        own: recorded.own,
+        param: recorded.param,
+        limit: recorded.limit,
+        process: recorded.process,
+        seed: recorded.seed,
+        incarnation: recorded.incarnation,
+        timers: recorded.timers,
+        until: recorded.until,
+        skip_malformed: recorded.skip_malformed,
+        check: recorded.check || args.check,
+        as_service: recorded.as_service,
+        advance: recorded.advance,
+        only: recorded.only,
+        files: recorded.files,
+        ..args.clone()
+    })
+}
+
 /// The options of a trace. A new trace is read and run like the project's first one, whose outputs are in `expected.jsonl`.
-pub fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, Failed> {
+pub(crate) fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, Failed> {
     if expected.exists() {
-        return Ok(read_options(expected)?);
+        return read_options(expected);
     }
     let folder = canonical(folder_of(trace));
     let project = folder
@@ -159,9 +226,16 @@ struct Recorded {
     args: RunArgs,
 }
 
-pub(super) fn arguments(program: &Path, trace: &Path, expected: &Path) -> Result<RunArgs, Failed> {
-    let mut options = options_for(trace, expected)?;
-    let has_program = options.pop_if(|it| it == NO_PROGRAM).is_none();
+pub(super) fn arguments(
+    program: Option<&Path>,
+    trace: &Path,
+    expected: &Path,
+    options: &[String],
+) -> Result<RunArgs, Failed> {
+    let (options, program) = match options.split_last() {
+        Some((last, options)) if last == NO_PROGRAM => (options, None),
+        _ => (options, program),
+    };
     let wrong =
         |why: &str| Failed::file(expected.display(), format!("its options are wrong: {why}"));
     if let Some(other) = options
@@ -182,9 +256,9 @@ pub(super) fn arguments(program: &Path, trace: &Path, expected: &Path) -> Result
     ];
     words.extend(options.iter().map(OsString::from));
     words.extend(
-        ["--".into(), program.into()]
+        program
             .into_iter()
-            .filter(|_| has_program),
+            .flat_map(|program| ["--".into(), program.into()]),
     );
     let parsed = Recorded::try_parse_from(words);
     let mut args = parsed

@@ -4,6 +4,7 @@
 //! `PORT` in them are replaced.
 
 use crate::cli::files::FileArgs;
+use crate::cli::run::SavedTrace;
 use crate::process::Subject;
 use crate::sample::Sample;
 use clap::Args;
@@ -11,6 +12,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, count_grouped, quoted, say};
 use pasc_console::unfinished::Unfinished;
 use pasc_lang::SourceFile;
+use pasc_snapshots::expected::Header;
 use pasc_snapshots::listing;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -39,6 +41,8 @@ pub struct NewArgs {
 struct Project {
     /// The name and text of each file.
     files: Vec<(String, String)>,
+    /// The name of its trace, if it has one, and the options that run it.
+    trace: Option<(String, Vec<String>)>,
     /// What to say about it, if anything.
     remark: String,
     /// The command to try first.
@@ -49,10 +53,9 @@ struct Project {
 const MAX_NAME: usize = 40;
 
 /// The files of a project.
-const FILES: [(&str, &str); 5] = [
+const FILES: [(&str, &str); 4] = [
     ("NAME.pasc", include_str!("NAME.pasc")),
     ("trace.jsonl", include_str!("trace.jsonl")),
-    ("expected.jsonl", include_str!("expected.jsonl")),
     ("README.md", include_str!("project.md")),
     (".gitignore", "*.pascb\n"),
 ];
@@ -107,6 +110,7 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
     }
     let Project {
         files,
+        trace,
         remark,
         command,
     } = match (&args.sample, args.files.words().first()) {
@@ -122,9 +126,23 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
             .iter()
             .try_for_each(|(file, text)| std::fs::write(folder.join(file), text))
     });
-    created
-        .and_then(|((), project)| project.finish())
-        .map_err(|error| Failed::write(&shown, &error))?;
+    let unwritten = |error| Failed::write(&shown, &error);
+    let ((), project) = created.map_err(unwritten)?;
+    if let Some((trace, options)) = trace {
+        let (inside, _) = project.names();
+        let saved = SavedTrace {
+            program: &inside.join(format!("{name}.pasc")),
+            trace: &inside.join(trace),
+            expected: &inside.join("expected.jsonl"),
+        };
+        let text = format!(
+            "{}\n{}",
+            Header::line(&options),
+            saved.transcript(&options)?
+        );
+        std::fs::write(saved.expected, text).map_err(unwritten)?;
+    }
+    project.finish().map_err(unwritten)?;
     say(format!(
         "Created the project `{name}`. {remark}Try:\n\n  cd {}\n  pasc test --all\n  {command}",
         quoted(&shown)
@@ -148,6 +166,8 @@ fn from_template(name: &str, folder: &Path, is_replicated: bool) -> Result<Proje
     files.push(listing_of(file, &compile(file, source)?));
     Ok(Project {
         files,
+        trace: (!is_replicated)
+            .then(|| ("trace.jsonl".to_owned(), vec!["--as-service".to_owned()])),
         remark: String::new(),
         command,
     })
@@ -161,7 +181,7 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
         program: compile(&file, &sample.source)?,
         options: Options::reproducible(name).sealed(),
     };
-    let expected = sample.check(&subject)?;
+    sample.check(&subject)?;
     sample.notes.iter().for_each(say);
     let options = Vec::from_iter(
         sample
@@ -194,12 +214,12 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
             path.display(),
             count(sample.copied, "record")
         ),
+        trace: Some((trace.clone(), sample.words())),
         command: command(&whole.to_string_lossy()),
         files: vec![
             listing_of(&file, &subject.program),
             (file, sample.source),
             sample.trace,
-            ("expected.jsonl".to_owned(), expected),
             ("README.md".to_owned(), readme),
             (".gitignore".to_owned(), "*.pascb\n".to_owned()),
         ],

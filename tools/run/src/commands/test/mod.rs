@@ -10,9 +10,9 @@ mod watch;
 
 use super::folders;
 use crate::cli::coverage::CoverageArgs;
+use crate::cli::inspect::InspectArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
-use crate::cli::run::NodeSupport;
 use crate::coverage::Coverage;
 use crate::folder::Imports;
 use crate::load::{self, Loaded};
@@ -21,12 +21,13 @@ use build::{Build, Outcome, Settings};
 use clap::Args;
 use pasc_compare::{Effort, Tally};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{quoted, say};
-use pasc_console::review::Review;
+use pasc_console::report::say;
 use pasc_lang::{Diagnostic, SourceFile, testing};
 use report::{Report, Tested};
 use rerun::Rerun;
 use shared::SharedBuilds;
+use snapshots::{Snapshots, is_snapshot};
+use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
@@ -39,6 +40,10 @@ Examples:
     pasc test --all
     pasc test --accept
 
+  Check one trace, and find out what the input on its line 517 did:
+    pasc test traces/week.jsonl
+    pasc test traces/week.jsonl --explain 517
+
   Run only the tests with `deposit` in their names, and repeat them whenever the program changes:
     pasc test bank.pasc --filter deposit --watch";
 
@@ -46,19 +51,19 @@ Examples:
 #[derive(Args)]
 #[command(after_help = TEST_EXAMPLES)]
 pub struct TestArgs {
-    /// Programs, test files, or directories to search for both
+    /// Programs, test files, traces, listings, or directories to search for programs
     #[arg(default_value = ".", value_name = "PATH")]
     files: Vec<PathBuf>,
     /// Also check the traces against their expected outputs, and the programs against their listings
-    #[arg(long, conflicts_with = "filter")]
+    #[arg(long)]
     all: bool,
     /// Like `--all`, but save the changed outputs and listings; on a terminal, ask about each
-    #[arg(long, conflicts_with_all = ["filter", "watch"])]
+    #[arg(long, conflicts_with_all = ["watch", "explain", "changes"])]
     accept: bool,
-    /// With `--all` or `--accept`: show each difference in full, however long
+    /// Show each difference of a trace or a listing in full, however long
     #[arg(long)]
     full: bool,
-    /// Run only the tests whose names contain this text
+    /// Run only the tests whose names contain this text; the name of a trace or a listing is its path
     #[arg(long, value_name = "TEXT")]
     filter: Option<String>,
     /// Run the tests again whenever a program changes, until you press Ctrl-C
@@ -83,30 +88,45 @@ pub struct TestArgs {
     /// Write a JUnit report, which most CI servers can read
     #[arg(long, value_name = "FILE")]
     junit: Option<PathBuf>,
+    #[command(flatten)]
+    inspect: InspectArgs,
+}
+
+impl TestArgs {
+    fn wants_all(&self) -> bool {
+        self.all || self.accept
+    }
 }
 
 /// Runs the tests, once or whenever a file changes.
-pub fn test(args: &TestArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
-    if args.watch {
-        return Ok(watch::watch(&args.files, || run_all(args, node)));
+pub fn test(args: &TestArgs) -> Result<Code, Failed> {
+    let run = || {
+        if args.inspect.is_given() {
+            Snapshots::find(args)?.inspect(args)
+        } else {
+            run_all(args)
+        }
+    };
+    if !args.watch {
+        return run();
     }
-    run_all(args, node)
+    let files = || {
+        let (snapshots, _) =
+            pasc_console::report::record(false, || Snapshots::find(args).unwrap_or_default());
+        snapshots
+            .files()
+            .map(Path::to_owned)
+            .chain(args.files.iter().cloned())
+            .collect()
+    };
+    Ok(watch::watch(files, run))
 }
 
 /// Runs the tests of each file, also of folders; the code is the greatest that any of them asks for.
-fn run_all(args: &TestArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
-    let is_trace = |file: &&PathBuf| {
-        file.extension()
-            .is_some_and(|extension| extension == "jsonl" || extension == "csv")
-    };
-    if let Some(trace) = args.files.iter().find(is_trace) {
-        return Err(Failed::usage(format!(
-            "{} is no program; name the program or its folder, and add `--all` to check its traces",
-            trace.display()
-        )));
-    }
+fn run_all(args: &TestArgs) -> Result<Code, Failed> {
+    let sources = Vec::from_iter(args.files.iter().filter(|path| !is_snapshot(path)).cloned());
     let modes = &args.mode.map_or(mode::ALL.to_vec(), |mode| vec![mode]);
-    let files = project::with_test_files(folders::programs(&args.files)?);
+    let files = project::with_test_files(folders::programs(&sources)?);
     // A file without tests needs no compilation of its own if another one includes it.
     let imports = Imports::read(&files);
     let files = imports.cover(&files, |file| imports.has_tests(file));
@@ -128,38 +148,37 @@ fn run_all(args: &TestArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
             }
         }
     }
-    args.coverage.report(&run.coverage)?;
-    run.report.summarise(args.filter.as_deref())?;
-    if args.all || args.accept {
-        code = code.max(check_snapshots(args, node, &mut run.report)?);
+    let Run {
+        mut report,
+        coverage,
+        ..
+    } = run;
+    let mut snapshots = Snapshots::default();
+    if !report.has_broken_files() {
+        snapshots = Snapshots::find(args)?;
+        snapshots.filter(args.filter.as_deref().unwrap_or(""), &mut report);
     }
-    run.report.finish()?;
-    Ok(code)
-}
-
-fn check_snapshots(
-    args: &TestArgs,
-    node: &dyn NodeSupport,
-    report: &mut Report,
-) -> Result<Code, Failed> {
-    if report.has_broken_files() {
+    if !sources.is_empty() {
+        load::hide_warnings();
+    }
+    let coverage = RefCell::new(coverage);
+    if args.coverage.is_wanted() {
+        snapshots.cover(&coverage);
+    }
+    args.coverage.report(&coverage.borrow())?;
+    if let Some(filter) = args.filter.as_deref().filter(|_| snapshots.is_empty()) {
+        report.refuse_if_empty(filter)?;
+    }
+    if !sources.is_empty() {
+        report.summarise();
+    }
+    if !report.has_broken_files() {
+        code = code.max(snapshots.check(args, &mut report)?);
+    } else if args.wants_all() || sources.len() < args.files.len() {
         say("note: traces and listings are checked once all programs compile");
-        return Ok(Code::Done);
     }
-    let paths = args.files.iter().filter(|it| *it != Path::new("."));
-    let paths: String = paths
-        .map(|it| format!(" {}", quoted(&it.to_string_lossy())))
-        .collect();
-    let review = Review::of_project(args.accept, args.full, format!("pasc test --accept{paths}"));
-    crate::load::hide_warnings();
-    let mut worst = Code::Done;
-    for path in &args.files {
-        for (file, code) in snapshots::check(path, node, &review)? {
-            report.mismatch(&file, code)?;
-            worst = worst.max(code);
-        }
-    }
-    Ok(worst)
+    report.finish()?;
+    Ok(code)
 }
 
 /// One run through all files.

@@ -3,11 +3,13 @@
 use crate::test::FailedTest;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, Target};
-use pasc_console::report::{count, painted, say};
+use pasc_console::report::{count, painted, record, say};
 use pasc_lang::SourceFile;
+use pasc_vm::process::{Lockstep, Mode};
 use serde_json::json;
 use std::fmt::Write;
 use std::path::Path;
+use std::time::Instant;
 
 /// One test, in every mode.
 pub(super) struct Tested<'a> {
@@ -19,6 +21,25 @@ pub(super) struct Tested<'a> {
     pub(super) mode: &'static str,
     pub(super) seconds: f64,
     pub(super) failed: Option<FailedTest>,
+}
+
+#[derive(Clone, Copy)]
+pub(super) enum Kind {
+    Test,
+    Trace,
+    Listing,
+}
+
+/// A test of any kind, as other programs get it.
+struct Case<'a> {
+    kind: Kind,
+    file: &'a str,
+    name: &'a str,
+    line: u32,
+    mode: &'static str,
+    seconds: f64,
+    /// The line that failed, if there is one, and why.
+    failure: Option<(Option<u32>, &'a str)>,
 }
 
 /// Collects what is to be reported.
@@ -41,6 +62,8 @@ impl Report {
             junit: junit.map(|target| Junit {
                 target,
                 cases: String::new(),
+                tests: 0,
+                failures: 0,
             }),
             passed: 0,
             failed: 0,
@@ -61,13 +84,54 @@ impl Report {
             Some(_) => self.failed += 1,
         }
         show(&tested);
-        if let Some(out) = &mut self.json {
-            out.write(format!("{}\n", object(&tested)).as_bytes())?;
-        }
+        self.add(&Case {
+            kind: Kind::Test,
+            file: &tested.source.name,
+            name: tested.name,
+            line: tested.line,
+            mode: tested.mode,
+            seconds: tested.seconds,
+            failure: tested
+                .failed
+                .as_ref()
+                .map(|failed| (Some(failed.line), failed.text.as_str())),
+        })
+    }
+
+    /// Runs a trace or a listing. If it fails, the reports get all that it has said.
+    pub(super) fn run_snapshot(
+        &mut self,
+        kind: Kind,
+        file: &Path,
+        run: impl FnOnce() -> Result<Code, Failed>,
+    ) -> Result<Code, Failed> {
+        let since = Instant::now();
+        let (code, said) = record(true, || run().unwrap_or_else(|failed| failed.report()));
+        let name = &file.to_string_lossy();
+        say(format!("{} {name}", outcome(code == Code::Done)));
+        self.add(&Case {
+            kind,
+            file: name,
+            name,
+            line: 1,
+            mode: Lockstep::NAME,
+            seconds: since.elapsed().as_secs_f64(),
+            failure: (code != Code::Done).then_some((None, said.trim_end())),
+        })?;
+        Ok(code)
+    }
+
+    fn add(&mut self, case: &Case) -> Result<(), Failed> {
         if let Some(junit) = &mut self.junit {
-            junit.case(&tested);
+            junit.case(case);
         }
-        Ok(())
+        self.print(&object(case))
+    }
+
+    fn print(&mut self, object: &serde_json::Value) -> Result<(), Failed> {
+        self.json
+            .iter_mut()
+            .try_for_each(|out| out.write(format!("{object}\n").as_bytes()))
     }
 
     /// A file whose tests could not be run.
@@ -76,16 +140,6 @@ impl Report {
         if let Some(junit) = &mut self.junit {
             junit.broken(&file.display().to_string(), &failed.text);
         }
-    }
-
-    /// Records that a trace, or a listing below this path, does not match its snapshot.
-    pub(super) fn mismatch(&mut self, file: &Path, code: Code) -> Result<(), Failed> {
-        let message = "a trace or a listing does not match its snapshot";
-        self.broken(file, &Failed::new(code, message));
-        let object =
-            json!({ "file": file.to_string_lossy(), "outcome": "failed", "message": message });
-        let json = self.json.as_mut();
-        json.map_or(Ok(()), |out| out.write(format!("{object}\n").as_bytes()))
     }
 
     pub(super) fn has_broken_files(&self) -> bool {
@@ -97,28 +151,38 @@ impl Report {
         if let Some(mut out) = self.json {
             out.flush()?;
         }
-        let junit = self.junit;
-        junit.map_or(Ok(()), |it| {
-            it.finish(self.passed + self.failed, self.failed, self.broken)
-        })
+        self.junit.map_or(Ok(()), |junit| junit.finish(self.broken))
     }
 
-    /// Prints the totals of the tests. A filter that matched nothing is an error.
-    pub(super) fn summarise(&self, filter: Option<&str>) -> Result<(), Failed> {
-        let (passed, failed) = (self.passed, self.failed);
-        if let Some(filter) = filter.filter(|_| passed + failed + self.broken == 0) {
-            let names: Vec<_> = self.left_out.iter().map(|it| format!("{it:?}")).collect();
-            let names = names.join(", ");
-            let text = format!("no test has `{filter}` in its name; there are {names}");
-            return Err(Failed::usage(text));
+    /// A filter that has matched nothing is an error.
+    pub(super) fn refuse_if_empty(&self, filter: &str) -> Result<(), Failed> {
+        if self.passed + self.failed + self.broken > 0 {
+            return Ok(());
         }
+        let names = Vec::from_iter(self.left_out.iter().map(|name| format!("{name:?}"))).join(", ");
+        Err(Failed::usage(format!(
+            "no test has `{filter}` in its name; there are {names}"
+        )))
+    }
+
+    /// Prints the totals of the tests in programs.
+    pub(super) fn summarise(&self) {
         let broken = match self.broken {
             0 => String::new(),
             broken => format!(", {} could not be tested", count(broken, "file")),
         };
-        let tests = count(passed, "test");
-        say(format!("{tests} passed, {failed} failed{broken}"));
-        Ok(())
+        let tests = count(self.passed, "test");
+        say(format!("{tests} passed, {} failed{broken}", self.failed));
+    }
+}
+
+fn outcome(has_passed: bool) -> String {
+    const GREEN: u8 = 32;
+    const RED: u8 = 31;
+    if has_passed {
+        painted("ok", GREEN)
+    } else {
+        painted("FAILED", RED)
     }
 }
 
@@ -126,59 +190,68 @@ impl Report {
 fn show(tested: &Tested) {
     let source = tested.source;
     let title = format!("{}: \"{}\"", source.name, tested.name);
+    say(format!("{} {title}", outcome(tested.failed.is_none())));
     let Some(failed) = &tested.failed else {
-        return say(format!("{} {title}", painted("ok", 32)));
+        return;
     };
-    say(format!("{} {title}", painted("FAILED", 31)));
     let line = source.text.lines().nth(failed.line as usize - 1);
     say(format!("  --> {}:{}", source.name, failed.line));
     say(format!("   | {}", line.unwrap_or("").trim()));
     say(format!("  {}\n", failed.text.replace('\n', "\n  ")));
 }
 
-fn object(tested: &Tested) -> serde_json::Value {
-    let failed = tested.failed.as_ref();
-    json!({
-        "file": tested.source.name,
-        "line": tested.line,
-        "test": tested.name,
-        "mode": tested.mode,
-        "outcome": if failed.is_some() { "failed" } else { "passed" },
-        "failed_line": failed.map(|failed| failed.line),
-        "message": failed.map(|failed| &failed.text),
-    })
+fn object(case: &Case) -> serde_json::Value {
+    let mut object = json!({
+        "file": case.file,
+        "line": case.line,
+        "test": case.name,
+        "mode": case.mode,
+        "outcome": if case.failure.is_some() { "failed" } else { "passed" },
+        "failed_line": case.failure.and_then(|(line, _)| line),
+        "message": case.failure.map(|(_, text)| text),
+    });
+    match case.kind {
+        Kind::Test => {}
+        Kind::Trace => object["kind"] = "trace".into(),
+        Kind::Listing => object["kind"] = "listing".into(),
+    }
+    object
 }
 
 /// A report that build servers read.
 struct Junit {
     target: Target,
     cases: String,
+    tests: usize,
+    failures: usize,
 }
 
 impl Junit {
-    fn case(&mut self, tested: &Tested) {
+    fn case(&mut self, case: &Case) {
+        self.tests += 1;
+        let file = escape(case.file);
         // Writing to a String cannot fail.
         let _ = write!(
             self.cases,
-            "    <testcase classname=\"{}\" name=\"{}\" file=\"{}\" line=\"{}\" time=\"{:.6}\"",
-            escape(&tested.source.name),
-            escape(tested.name),
-            escape(&tested.source.name),
-            tested.line,
-            tested.seconds
+            "    <testcase classname=\"{file}\" name=\"{}\" file=\"{file}\" line=\"{}\" time=\"{:.6}\"",
+            escape(case.name),
+            case.line,
+            case.seconds
         );
-        let Some(failed) = &tested.failed else {
+        let Some((line, text)) = case.failure else {
             self.cases.push_str("/>\n");
             return;
         };
-        let first = failed.text.lines().next().unwrap_or("");
+        self.failures += 1;
+        let first = text.lines().next().unwrap_or("");
+        let place = line
+            .map(|line| format!("{file}:{line}: "))
+            .unwrap_or_default();
         let _ = writeln!(
             self.cases,
-            ">\n      <failure message=\"{}\">{}:{}: {}</failure>\n    </testcase>",
+            ">\n      <failure message=\"{}\">{place}{}</failure>\n    </testcase>",
             escape(first),
-            escape(&tested.source.name),
-            failed.line,
-            escape(&failed.text)
+            escape(text)
         );
     }
 
@@ -192,8 +265,9 @@ impl Junit {
         );
     }
 
-    fn finish(mut self, tests: usize, failed: usize, errors: usize) -> Result<(), Failed> {
-        let tests = tests + errors;
+    fn finish(mut self, errors: usize) -> Result<(), Failed> {
+        let tests = self.tests + errors;
+        let failed = self.failures;
         let counts = format!("tests=\"{tests}\" failures=\"{failed}\" errors=\"{errors}\"");
         let text = format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n  <testsuite \

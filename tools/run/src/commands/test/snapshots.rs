@@ -1,112 +1,165 @@
-//! What `pasc test --all` checks after the tests: the traces of a project against their expected outputs, and its listings.
-//! A trace belongs to the nearest program.
+//! Runs traces and listings as tests, each under the name of its file.
 
-use super::traces::{self, EXPECTED, name};
-use crate::cli::run::{NodeSupport, run_recorded};
-use crate::commands::folders::Found;
-use crate::commands::listing;
-use crate::folder::canonical;
+use super::TestArgs;
+use super::report::{Kind, Report};
+use super::traces::{self, Trace};
+use crate::cli::run::SavedTrace;
+use crate::commands::listing::{self, Listing, Tally, is_listing_name};
+use crate::coverage::Coverage;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{count, painted, quoted, say};
+use pasc_console::report::{count, quoted, say};
 use pasc_console::review::Review;
 use pasc_snapshots::listing::Extension;
-use std::path::{Path, PathBuf};
+use std::cell::RefCell;
+use std::collections::BTreeSet;
+use std::path::Path;
 
-const GREEN: u8 = 32;
-const RED: u8 = 31;
+/// Whether a path names one trace or one listing, and not a program or a folder.
+pub(super) fn is_snapshot(path: &Path) -> bool {
+    !path.is_dir() && (traces::is_trace_name(path) || is_listing_name(path))
+}
 
-/// Checks a folder, or a program with the traces in and below its folder. Returns the files that have failed, each with its exit code.
-pub(super) fn check(
-    path: &Path,
-    node: &dyn NodeSupport,
-    review: &Review,
-) -> Result<Vec<(PathBuf, Code)>, Failed> {
-    let folder = match path.is_dir() {
-        true => path,
-        false => path
-            .parent()
-            .filter(|it| *it != Path::new(""))
-            .unwrap_or(Path::new(".")),
-    };
-    let found = Found::below(folder)?;
-    let programs = Vec::from_iter(listing::programs_of(&found));
-    let is_wanted = |program: &Path| path.is_dir() || canonical(program) == canonical(path);
-    let (traces, mut results) = (traces::find(&found.recordings), Vec::new());
-    for (trace, expected) in &traces {
-        let ran = match program_of(trace, &programs) {
-            Ok(program) if is_wanted(program) => {
-                run_recorded([program, trace, expected], node, review)
-                    .map_err(|failed| with_advice(failed, program, trace, expected))
+#[derive(Default)]
+pub(super) struct Snapshots {
+    traces: Vec<Trace>,
+    listings: Vec<Listing>,
+}
+
+impl Snapshots {
+    /// Those that the arguments name, and with `--all` those of the named programs and folders.
+    pub(super) fn find(args: &TestArgs) -> Result<Snapshots, Failed> {
+        let mut found = Snapshots::default();
+        for path in args
+            .files
+            .iter()
+            .filter(|path| args.wants_all() || is_snapshot(path))
+        {
+            if !is_snapshot(path) {
+                found.traces.extend(traces::below(path)?);
+            } else if !is_listing_name(path) {
+                found.traces.push(traces::named(path)?);
+                continue;
             }
-            Err(failed) if path.is_dir() => Err(failed),
-            _ => continue,
-        };
-        let code = ran.unwrap_or_else(|failed| failed.report());
-        let (word, colour) = if code == Code::Done {
-            ("ok", GREEN)
-        } else {
-            ("FAILED", RED)
-        };
-        say(format!("{} {}", painted(word, colour), trace.display()));
-        results.push((trace.clone(), code));
+            found
+                .listings
+                .extend(listing::find(path, Extension::Listing)?);
+        }
+        let mut seen = BTreeSet::new();
+        found.traces.retain(|trace| seen.insert(trace.file.clone()));
+        found
+            .listings
+            .retain(|listing| seen.insert(listing.file.clone()));
+        Ok(found)
     }
-    let passed = results.iter().filter(|it| it.1 == Code::Done).count();
-    say(format!(
-        "{} passed, {} failed",
-        count(passed, "trace"),
-        results.len() - passed
-    ));
-    let is_unused = |it: &&PathBuf| {
-        path.is_dir() && name(it).ends_with(EXPECTED) && traces.iter().all(|trace| trace.1 != **it)
-    };
-    for file in found.recordings.iter().filter(is_unused) {
-        let text = format!(
-            "{}: no trace belongs to it; rename it after its trace, or delete it",
-            file.display()
-        );
-        results.push((file.clone(), Failed::new(Code::Found, text).report()));
+
+    /// Keeps those whose names contain a text.
+    pub(super) fn filter(&mut self, text: &str, report: &mut Report) {
+        let mut is_wanted = |file: &Path| {
+            let name = file.to_string_lossy();
+            if !name.contains(text) {
+                report.leave_out(&name);
+            }
+            name.contains(text)
+        };
+        self.traces.retain(|trace| is_wanted(&trace.file));
+        self.listings.retain(|listing| is_wanted(&listing.file));
     }
-    results.push((
-        path.to_owned(),
-        listing::review_all(path, Extension::Listing, review)?,
-    ));
-    results.retain(|it| it.1 != Code::Done);
-    Ok(results)
+
+    pub(super) fn is_empty(&self) -> bool {
+        self.traces.is_empty() && self.listings.is_empty()
+    }
+
+    /// The files whose change should start the tests again.
+    pub(super) fn files(&self) -> impl Iterator<Item = &Path> {
+        let traces = self.traces.iter().flat_map(|trace| {
+            [&trace.file, &trace.expected]
+                .into_iter()
+                .chain(&trace.program)
+        });
+        traces
+            .chain(self.listings.iter().map(|listing| &listing.file))
+            .map(|file| file.as_path())
+    }
+
+    pub(super) fn cover(&self, coverage: &RefCell<Coverage>) {
+        self.traces
+            .iter()
+            .flat_map(saved)
+            .for_each(|trace| trace.cover(coverage));
+    }
+
+    /// Acts on `--explain` and `--changes`.
+    pub(super) fn inspect(&self, args: &TestArgs) -> Result<Code, Failed> {
+        match (&self.traces[..], &args.files[..]) {
+            ([trace], [_]) => saved(trace)?.run(&Review::new(false, false), &args.inspect),
+            _ => Err(Failed::usage(
+                "`--explain` and `--changes` need one trace, as in `pasc test trace.jsonl --explain 7`",
+            )),
+        }
+    }
+
+    pub(super) fn check(&self, args: &TestArgs, report: &mut Report) -> Result<Code, Failed> {
+        let review = Review::of_project(args.accept, args.full, accept_command(args));
+        let mut codes = Vec::new();
+        for trace in &self.traces {
+            codes.push(report.run_snapshot(Kind::Trace, &trace.file, || {
+                let saved = saved(trace)?;
+                saved
+                    .run(&review, &args.inspect)
+                    .map_err(|failed| with_advice(failed, &saved))
+            })?);
+        }
+        if args.all || !codes.is_empty() {
+            let passed = codes.iter().filter(|code| **code == Code::Done).count();
+            say(format!(
+                "{} passed, {} failed",
+                count(passed, "trace"),
+                codes.len() - passed
+            ));
+        }
+        let mut tally = Tally::default();
+        for listing in &self.listings {
+            let run = || listing.review(&review, &mut tally).map(|()| Code::Done);
+            codes.push(report.run_snapshot(Kind::Listing, &listing.file, run)?);
+        }
+        if !self.listings.is_empty() {
+            say(tally.summary());
+        }
+        Ok(codes.into_iter().fold(Code::Done, Code::max))
+    }
+}
+
+fn saved(trace: &Trace) -> Result<SavedTrace<'_>, Failed> {
+    Ok(SavedTrace {
+        program: trace.program.as_ref().map_err(Failed::clone)?,
+        trace: &trace.file,
+        expected: &trace.expected,
+    })
+}
+
+/// The command that accepts what this one has checked, and nothing else.
+fn accept_command(args: &TestArgs) -> String {
+    let paths = args.files.iter().filter(|path| *path != Path::new("."));
+    let paths = paths.map(|path| format!(" {}", quoted(&path.to_string_lossy())));
+    let filter = args
+        .filter
+        .iter()
+        .map(|text| format!(" --filter {}", quoted(text)));
+    format!(
+        "pasc test --accept{}",
+        String::from_iter(paths.chain(filter))
+    )
 }
 
 /// The options of a trace are those of `pasc run`, which this command does not have.
-fn with_advice(mut failed: Failed, program: &Path, trace: &Path, expected: &Path) -> Failed {
+fn with_advice(mut failed: Failed, saved: &SavedTrace) -> Failed {
     if failed.code != Code::Found {
-        let [program, trace, expected] =
-            [program, trace, expected].map(|it| quoted(&it.to_string_lossy()));
+        let [program, trace, expected] = [saved.program, saved.trace, saved.expected]
+            .map(|path| quoted(&path.to_string_lossy()));
         failed.text += &format!(
-            "\n   = the trace runs with the options in the first line of {expected}, if any. To change them, add yours to \
+            "\n   = the trace runs with the options in the first line of {expected}, if any. To replace them, add yours to \
              `pasc run {program} --trace {trace} --expect {expected} --accept`"
         );
     }
     failed
-}
-
-/// The program in the nearest folder that has any. Among several, it is the one that the trace is named after.
-fn program_of<'p>(trace: &Path, programs: &'p [PathBuf]) -> Result<&'p PathBuf, Failed> {
-    let stem = |file: &Path| name(file).split('.').next().unwrap_or_default().to_owned();
-    for folder in trace.ancestors().skip(1) {
-        let near = Vec::from_iter(programs.iter().filter(|it| it.parent() == Some(folder)));
-        match (&near[..], near.iter().find(|it| stem(it) == stem(trace))) {
-            ([], _) => {}
-            ([program], _) | (_, Some(program)) => return Ok(program),
-            ([first, ..], None) => {
-                let (trace, example) =
-                    (trace.display(), format!("{}.{}", stem(first), name(trace)));
-                let text = format!(
-                    "{trace}: several programs are near it; start its name with that of its program, as in `{example}`"
-                );
-                return Err(Failed::usage(text));
-            }
-        }
-    }
-    Err(Failed::usage(format!(
-        "{}: there is no program in its folder or above",
-        trace.display()
-    )))
 }

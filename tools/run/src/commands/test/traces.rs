@@ -1,15 +1,194 @@
-//! Finds the traces of a project, each with the file of its expected outputs. `docs/learning/reviewing-changes.md` has the rules.
+//! Finds the traces of a project, each with its program and its expected outputs. `docs/learning/reviewing-changes.md` has the rules.
 //!
 //! A project may keep CSV and JSON files for other purposes, so such a file is a trace only if recorded options say how to read it.
 
 use crate::cli::run::{options_for, reads_foreign};
-use pasc_console::report::say;
+use crate::commands::folders::{Found, may_be_trace};
+use crate::commands::listing;
+use crate::folder::canonical;
+use crate::project::{self, MAX_LEVELS};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::{record, say};
 use pasc_traces::jsonl;
 use std::path::{Path, PathBuf};
 
-pub(super) const EXPECTED: &str = "expected.jsonl";
+const EXPECTED: &str = "expected.jsonl";
 
-pub(super) fn name(file: &Path) -> String {
+/// A trace as a test.
+pub(super) struct Trace {
+    /// The name of the test.
+    pub(super) file: PathBuf,
+    pub(super) expected: PathBuf,
+    /// The error says why the test cannot run.
+    pub(super) program: Result<PathBuf, Failed>,
+}
+
+/// The traces below a folder, or those of a program, in and below its folder.
+pub(super) fn below(path: &Path) -> Result<Vec<Trace>, Failed> {
+    let found = Found::below(if path.is_dir() { path } else { folder_of(path) })?;
+    let mut traces = in_project(&found);
+    if !path.is_dir() {
+        traces.retain(|trace| {
+            trace
+                .program
+                .as_ref()
+                .is_ok_and(|program| canonical(program) == canonical(path))
+        });
+    }
+    Ok(traces)
+}
+
+/// A source file can have any name, so a text file counts as a trace only if it has expected outputs.
+pub(super) fn is_trace_name(path: &Path) -> bool {
+    let has_expected = || {
+        expected_of(path)
+            .into_iter()
+            .chain([path.with_added_extension(EXPECTED)])
+            .any(|file| file.exists())
+    };
+    may_be_trace(path) && (!is_text(path) || has_expected())
+}
+
+fn is_text(file: &Path) -> bool {
+    [".txt", ".log"]
+        .iter()
+        .any(|ending| name(file).ends_with(ending))
+}
+
+/// The trace that a user has named, by its own file or by that of its expected outputs.
+pub(super) fn named(path: &Path) -> Result<Trace, Failed> {
+    path.metadata()
+        .map_err(|error| Failed::read(path.display(), &error))?;
+    let found = Found::below(&project_of(path)?)?;
+    let is_named = |file: &Path| {
+        name(file) == name(path) && canonical(folder_of(file)) == canonical(folder_of(path))
+    };
+    // Notes about the project's other files would be out of place.
+    let (traces, _) = record(false, || in_project(&found));
+    if let Some(trace) = traces
+        .into_iter()
+        .find(|trace| is_named(&trace.file) || is_named(&trace.expected))
+    {
+        return Ok(trace);
+    }
+    let expected = path.with_extension(EXPECTED);
+    let listed = found
+        .recordings
+        .iter()
+        .find(|file| is_named(file))
+        .filter(|file| name(file).ends_with(".jsonl"));
+    let Some(file) = listed.filter(|_| !expected.exists()) else {
+        return Err(Failed::usage(not_tested(path, &expected)));
+    };
+    Ok(Trace {
+        file: file.clone(),
+        expected: file.with_extension(EXPECTED),
+        program: program_of(file, &Vec::from_iter(listing::programs_of(&found))),
+    })
+}
+
+fn folder_of(file: &Path) -> &Path {
+    file.parent()
+        .filter(|folder| *folder != Path::new(""))
+        .unwrap_or(Path::new("."))
+}
+
+/// The nearest folder with a program, from that of a trace upwards.
+fn project_of(trace: &Path) -> Result<PathBuf, Failed> {
+    let above = |folder: &PathBuf| {
+        Some(match folder.file_name() {
+            Some(_) => folder_of(folder).to_owned(),
+            None => folder.strip_prefix(".").unwrap_or(folder).join(".."),
+        })
+    };
+    let mut folders = std::iter::successors(Some(folder_of(trace).to_owned()), above)
+        .take(trace.components().count() + MAX_LEVELS);
+    let has_program = |folder: &PathBuf| {
+        !project::sources(folder).is_empty()
+            && Found::below(folder).is_ok_and(|found| {
+                listing::programs_of(&found)
+                    .iter()
+                    .any(|program| folder_of(program) == folder)
+            })
+    };
+    folders.find(has_program).ok_or_else(|| no_program(trace))
+}
+
+/// Expected outputs without a trace are a test too, which fails.
+fn in_project(found: &Found) -> Vec<Trace> {
+    let programs = Vec::from_iter(listing::programs_of(found));
+    let traces = find(&found.recordings)
+        .into_iter()
+        .map(|(file, expected)| Trace {
+            program: program_of(&file, &programs),
+            file,
+            expected,
+        });
+    let mut traces = Vec::from_iter(traces);
+    for file in found
+        .recordings
+        .iter()
+        .filter(|file| name(file).ends_with(EXPECTED))
+    {
+        if traces.iter().all(|trace| trace.expected != *file) {
+            let text = format!(
+                "{}: no trace belongs to it; rename it after its trace, or delete it",
+                file.display()
+            );
+            traces.push(Trace {
+                file: file.clone(),
+                expected: file.clone(),
+                program: Err(Failed::new(Code::Found, text)),
+            });
+        }
+    }
+    traces
+}
+
+/// The program in the nearest folder that has any. Among several, it is the one that the trace is named after.
+fn program_of(trace: &Path, programs: &[PathBuf]) -> Result<PathBuf, Failed> {
+    let stem = |file: &Path| name(file).split('.').next().unwrap_or_default().to_owned();
+    for folder in trace.ancestors().skip(1) {
+        let near = Vec::from_iter(
+            programs
+                .iter()
+                .filter(|program| program.parent() == Some(folder)),
+        );
+        match (
+            &near[..],
+            near.iter().find(|program| stem(program) == stem(trace)),
+        ) {
+            ([], _) => {}
+            ([program], _) | (_, Some(program)) => return Ok((*program).clone()),
+            ([first, ..], None) => {
+                return Err(Failed::usage(format!(
+                    "{}: several programs are near it; start its name with that of its program, as in `{}.{}`",
+                    trace.display(),
+                    stem(first),
+                    name(trace)
+                )));
+            }
+        }
+    }
+    Err(no_program(trace))
+}
+
+fn no_program(trace: &Path) -> Failed {
+    Failed::usage(format!(
+        "{}: there is no program in its folder or above",
+        trace.display()
+    ))
+}
+
+fn not_tested(file: &Path, expected: &Path) -> String {
+    format!(
+        "{0} is not tested; to add it, run `pasc run PROGRAM --trace {0} --as MESSAGE --expect {1} --accept`",
+        file.display(),
+        expected.display()
+    )
+}
+
+fn name(file: &Path) -> String {
     file.file_name()
         .unwrap_or_default()
         .to_string_lossy()
@@ -17,7 +196,7 @@ pub(super) fn name(file: &Path) -> String {
 }
 
 /// The traces among these files, each with the file of its expected outputs.
-pub(super) fn find(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
+fn find(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
     let candidates = files.iter().filter(|file| !name(file).ends_with(EXPECTED));
     let (own, others): (Vec<_>, Vec<_>) =
         candidates.partition(|file| name(file).ends_with(".jsonl"));
@@ -55,15 +234,8 @@ pub(super) fn find(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
             || options_for(file, &expected).map_or(true, |options| reads_foreign(&options))
         {
             traces.push((file.clone(), expected));
-        } else if ![".txt", ".log"]
-            .iter()
-            .any(|ending| name(file).ends_with(ending))
-        {
-            say(format!(
-                "note: {0} is not tested; to add it, run `pasc run PROGRAM --trace {0} --as MESSAGE --expect {1} --accept`",
-                file.display(),
-                expected.display()
-            ));
+        } else if !is_text(file) {
+            say(format!("note: {}", not_tested(file, &expected)));
         }
     }
     traces.sort();

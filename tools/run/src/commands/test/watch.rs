@@ -23,12 +23,15 @@ const MAX_FILES: usize = 10_000;
 type Stamp = Option<(SystemTime, u64)>;
 
 /// Runs the tests until the standard input ends.
-pub(super) fn watch(files: &[PathBuf], run_all: impl Fn() -> Result<Code, Failed>) -> Code {
+pub(super) fn watch(
+    files: impl Fn() -> Vec<PathBuf>,
+    run_all: impl Fn() -> Result<Code, Failed>,
+) -> Code {
     let ended = end_of_input();
     let mut code = Code::Done;
     let mut seen = None;
     loop {
-        let now = stamps(files);
+        let now = stamps(&files());
         if seen.as_ref() != Some(&now) {
             code = run_all().unwrap_or_else(|failed| failed.report());
             say("waiting for changes; press Ctrl-C to stop");

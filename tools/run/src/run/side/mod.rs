@@ -4,6 +4,7 @@
 //! A side only proposes [`Action`]s and text, and the [world](super::world) carries out what both have proposed. So the code here needs no
 //! guards of its own. It checks only what comes from the machines, because both sides get that from one place.
 
+mod input;
 mod results;
 mod schedule;
 mod text;
@@ -44,6 +45,8 @@ pub(super) struct Input {
     pub(super) record: Record,
     /// For a timer that the side fires: the time up to which timers are being fired.
     fired_until: Option<u64>,
+    /// Whether it comes from a file, and not from the run.
+    is_record: bool,
 }
 
 /// What a side knows of one process.
@@ -92,6 +95,9 @@ pub(super) struct Side<'a> {
     pub(super) has_failed: bool,
     /// The record that waits while the processes start, or while earlier timers fire.
     held: Option<(usize, Record)>,
+    /// The line of the last record, and whether the one before it started there too.
+    last_line: u64,
+    shares_line: bool,
     /// Messages between processes, each after its receiver.
     queue: VecDeque<(usize, Vec<u8>)>,
     /// How many of the waiting timers were set before the present instant.
@@ -126,6 +132,8 @@ impl<'a> Side<'a> {
             has_started: false,
             has_failed: false,
             held: None,
+            last_line: 0,
+            shares_line: false,
             queue: VecDeque::new(),
             older_timers: None,
             input: Input::default(),
@@ -150,10 +158,15 @@ impl<'a> Side<'a> {
         self.print_changes(machines)
     }
 
+    /// The process of the present input.
+    pub(super) fn whose(&self) -> Whose<'a> {
+        self.members[self.input.process].whose
+    }
+
     /// The exit code that the counts call for. With `--expect`, the file decides.
     pub(super) fn code(&self) -> Code {
         let code = |member: &Member| match member.did {
-            _ if self.plan.settings.expect.is_some() => Code::Done,
+            _ if self.plan.withholds_outputs() => Code::Done,
             Statistics { refused: 1.., .. } if self.plan.job.reading.is_foreign() => Code::Io,
             Statistics { failed: 1.., .. } => Code::Runtime,
             _ => Code::Done,

@@ -115,6 +115,10 @@ impl Side<'_> {
     #[inline]
     fn hold(&mut self, next: Option<(usize, Record)>) -> Result<(), Failed> {
         self.counts.consequences = 0;
+        if next.is_some() {
+            let (_, line) = self.parser.position();
+            self.shares_line = std::mem::replace(&mut self.last_line, line) == line;
+        }
         self.held = next;
         if self
             .held
@@ -185,7 +189,9 @@ impl Side<'_> {
         self.note_due_timers();
         self.counts.records += 1;
         self.phase = Phase::After(self.timeline.now);
-        self.propose(process, self.members[process].timers.firing(record), None)
+        let action = self.propose(process, self.members[process].timers.firing(record), None);
+        self.input.is_record = true;
+        action
     }
 
     fn end(&mut self) {
@@ -220,6 +226,7 @@ impl Side<'_> {
             process,
             record,
             fired_until,
+            is_record: false,
         };
         let limit = if job.is_service {
             MAX_SERVICE_CONSEQUENCES

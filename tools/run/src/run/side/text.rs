@@ -5,6 +5,7 @@ use crate::checksums::Stamper;
 use crate::process::{Machines, ended};
 use crate::run::settings::{StateForm, StatsForm};
 use crate::run::stats;
+use crate::state;
 use pasc_console::exit::Failed;
 use pasc_vm::frame::Frame;
 
@@ -24,9 +25,10 @@ impl Side<'_> {
         let bytes = self
             .printer
             .print(self.members[self.input.process].whose, frame, bytes)?;
-        match self.plan.settings.expect {
-            Some(_) => self.compared += &self.printer.text,
-            None => append(&mut self.stamper, bytes, &mut self.printed),
+        if self.plan.withholds_outputs() {
+            self.compared += &self.printer.text;
+        } else {
+            append(&mut self.stamper, bytes, &mut self.printed);
         }
         Ok(())
     }
@@ -89,6 +91,27 @@ impl Side<'_> {
             ));
         }
         Ok(())
+    }
+
+    /// The lines of the final states in a snapshot.
+    pub(in crate::run) fn state_lines(&self, machines: &mut Machines) -> Result<String, Failed> {
+        let running = self
+            .members
+            .iter()
+            .zip(machines)
+            .filter(|(member, _)| !member.has_stopped);
+        running
+            .map(|(member, machine)| {
+                let values = machine
+                    .state()
+                    .map_err(|failure| ended(member.whose.own, &failure))?;
+                Ok(state::snapshot_lines(
+                    member.whose,
+                    &values,
+                    self.members.len() > 1,
+                ))
+            })
+            .collect()
     }
 
     pub(in crate::run) fn counts_of(&self, machines: &mut Machines) -> Vec<stats::Counts<'_>> {

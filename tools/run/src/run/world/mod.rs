@@ -10,17 +10,19 @@
 //!
 //! In `plain` mode there is only one side.
 
+mod invariants;
 mod report;
 
 pub(crate) use report::confirm_success;
 
 use super::code_check;
+use super::inspect::Inspector;
 use super::prompt::Shared;
 use super::side::{Action, Side};
 use super::snapshot::Snapshot;
 use crate::process::{Process, ended};
 use crate::trace::skippable;
-use pasc_compare::{Comparison, Step, Tally};
+use pasc_compare::{Comparison, Effort, Step, Tally};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
 use pasc_console::progress::Progress;
@@ -39,9 +41,12 @@ pub(super) struct World<'a> {
     machines: Vec<Box<dyn Process<'a> + 'a>>,
     /// The comparison of each process with its unoptimised build; none unless that was asked for.
     comparisons: Vec<Comparison<'a>>,
+    effort: Effort,
     tally: Tally,
     out: Shared,
     snapshot: Option<Snapshot<'a>>,
+    inspector: Option<Inspector<'a>>,
+    checked: invariants::Checked,
     code: Code,
     progress: Progress,
     since: Instant,
@@ -72,11 +77,14 @@ impl<'a> World<'a> {
     pub(super) fn new(
         sides: Vec<Side<'a>>,
         machines: Vec<Box<dyn Process<'a> + 'a>>,
-        comparisons: Vec<Comparison<'a>>,
+        (comparisons, effort): (Vec<Comparison<'a>>, Effort),
         out: Shared,
         snapshot: Option<Snapshot<'a>>,
     ) -> World<'a> {
         World {
+            inspector: sides[0].plan.job.question.as_ref().map(Inspector::new),
+            checked: invariants::Checked::default(),
+            effort,
             sides,
             machines,
             comparisons,
@@ -96,7 +104,11 @@ impl<'a> World<'a> {
             side.begin(&mut self.machines)
         })?;
         self.pass_on()?;
-        while !self.is_closed() {
+        if let Some(inspector) = &mut self.inspector {
+            let text = inspector.begin(&mut self.machines)?;
+            self.out.borrow_mut().write(text.as_bytes())?;
+        }
+        while !self.is_closed() && !self.is_answered() {
             self.stop_if_interrupted()?;
             match self.next_action()? {
                 Action::Run { .. } => self.run_input()?,
@@ -106,7 +118,19 @@ impl<'a> World<'a> {
                 Action::End => break,
             }
         }
-        Ok(())
+        match &self.inspector {
+            Some(inspector) if !self.is_closed() => {
+                self.flush().and_then(|()| inspector.finish(&self.sides[0]))
+            }
+            _ => self.check_final_invariants(),
+        }
+    }
+
+    /// Whether `--explain` needs no further input.
+    fn is_answered(&self) -> bool {
+        self.inspector
+            .as_ref()
+            .is_some_and(|inspector| inspector.is_done)
     }
 
     fn next_action(&mut self) -> Result<Action, Failed> {
@@ -152,8 +176,12 @@ impl<'a> World<'a> {
     /// Runs the proposed input, writes what is sent, and looks at the state as far as that is asked for.
     fn run_input(&mut self) -> Result<(), Failed> {
         self.prepare()?;
-        let input = &self.sides[0].input;
-        let handled = self.machines[input.process].run(&input.record);
+        let side = &self.sides[0];
+        let machine = self.machines[side.input.process].as_mut();
+        let handled = match &mut self.inspector {
+            None => machine.run(&side.input.record),
+            Some(inspector) => inspector.run(side, machine, &side.input.record),
+        };
         let taken = match &handled {
             Err(Failure::Trap(_) | Failure::Stopped) => Ok(()),
             _ => agreed(&mut self.sides, "an output", |side| {
@@ -182,10 +210,15 @@ impl<'a> World<'a> {
             side.print_changes(&mut self.machines)
         })?;
         self.pass_on()?;
+        if let Some(inspector) = &mut self.inspector {
+            let side = &self.sides[0];
+            let text = inspector.describe(side, self.machines[side.input.process].as_mut())?;
+            self.out.borrow_mut().write(text.as_bytes())?;
+        }
         self.check_invariants()
     }
 
-    /// Acts on `--flip` and `--compare` before an input.
+    /// Acts on `--flip`, `--compare` and `--expect` before an input.
     fn prepare(&mut self) -> Result<(), Failed> {
         self.progress.step();
         let side = &mut self.sides[0];
@@ -205,12 +238,17 @@ impl<'a> World<'a> {
             )?;
         }
         if let Some(comparison) = self.comparisons.get_mut(side.input.process) {
-            let verdict = comparison.step(machine.words(), Step::Input(side.input.record.input()));
-            self.tally.add(verdict).map_err(|report| {
+            let step = Step::Input(side.input.record.input());
+            let compared = self
+                .effort
+                .compare(comparison, &mut self.tally, machine.words(), step);
+            compared.map_err(|report| {
                 Failed::new(Code::Found, format!("{}: {report}", side.place()))
             })?;
         }
-        Ok(())
+        self.snapshot
+            .as_mut()
+            .map_or(Ok(()), |snapshot| snapshot.input(side))
     }
 
     /// The machine may turn a fault into a lost message. A protocol would send that again, but in a run nobody else does.
@@ -254,9 +292,11 @@ impl<'a> World<'a> {
                 error.to_string(),
             ),
         };
-        if let Some(snapshot) = &mut self.snapshot
-            && snapshot.failure(&failure)?
-        {
+        let is_expected = match &mut self.snapshot {
+            Some(snapshot) => snapshot.failure(&failure, &self.sides[0])?,
+            None => self.inspector.is_some(),
+        };
+        if is_expected {
             return Ok(());
         }
         self.code = self.code.max(code);
@@ -270,11 +310,15 @@ impl<'a> World<'a> {
 
     /// Moves what the sides have printed to stdout's buffers, and their lines for `--expect` to the snapshot.
     fn pass_on(&mut self) -> Result<(), Failed> {
-        if let Some(snapshot) = &mut self.snapshot {
+        if self.sides[0].plan.withholds_outputs() {
             let lines = agreed(&mut self.sides, "an output", |side| {
                 Ok(std::mem::take(&mut side.compared))
             })?;
-            lines.lines().try_for_each(|line| snapshot.output(line))?;
+            if let Some(snapshot) = &mut self.snapshot {
+                lines
+                    .lines()
+                    .try_for_each(|line| snapshot.output(line, &self.sides[0]))?;
+            }
         }
         let mut out = self.out.borrow_mut();
         match &mut self.sides[..] {
@@ -287,9 +331,9 @@ impl<'a> World<'a> {
         self.out.borrow_mut().flush()
     }
 
-    /// Whether nobody reads the outputs any more.
+    /// Whether nobody reads the outputs any more. A snapshot needs the whole run, whatever becomes of stdout.
     fn is_closed(&self) -> bool {
-        self.out.borrow().is_closed()
+        self.snapshot.is_none() && self.out.borrow().is_closed()
     }
 
     /// Prints a line for people, after the outputs that came before it.
@@ -300,9 +344,17 @@ impl<'a> World<'a> {
     }
 
     fn show_debugged(&self) -> Result<(), Failed> {
-        if let Some(values) = observer::take_values().filter(|values| !values.shown.is_empty()) {
+        let values = observer::take_values().filter(|values| !values.shown.is_empty());
+        if let Some(values) = values.filter(|_| self.inspector.is_none()) {
             self.flush()?;
-            crate::debug::print(&values, self.machines.len() > 1);
+            let side = &self.sides[0];
+            let cause = match side.counts.inputs {
+                0 => String::new(),
+                _ => format!("  [{} at {}]", side.input_name(), side.cause().place),
+            };
+            for line in crate::debug::lines(&values, self.machines.len() > 1) {
+                say(format!("debug: {line}{cause}"));
+            }
         }
         Ok(())
     }
@@ -338,31 +390,5 @@ impl<'a> World<'a> {
             "warning: `{own}` has stopped and loses its messages; the others continue"
         ));
         Ok(())
-    }
-
-    /// Looks at the invariants, if that was asked for.
-    fn check_invariants(&mut self) -> Result<(), Failed> {
-        let side = &self.sides[0];
-        if !side.plan.settings.checks_invariants {
-            return Ok(());
-        }
-        let violation = self.machines[side.input.process].violation();
-        self.show_debugged()?;
-        if let (Some(second), Ok(Some(_))) = (self.sides.get(1), &violation)
-            && observer::collect(|| self.machines[second.input.process].violation()).0 != violation
-        {
-            return Err(Damaged("the result of an invariant").into());
-        }
-        match violation {
-            Err(failure) => self.stop_process(&failure),
-            Ok(None) => Ok(()),
-            Ok(Some(text)) => {
-                let text = format!("{}: after this message {text}", side.place());
-                self.sides
-                    .iter_mut()
-                    .for_each(|side| side.has_failed = true);
-                Err(Failed::new(self.code.max(Code::Found), text))
-            }
-        }
     }
 }

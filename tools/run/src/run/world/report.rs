@@ -3,6 +3,7 @@
 use super::{World, agreed};
 use crate::run::settings::StatsForm;
 use crate::run::side::Side;
+use crate::run::snapshot::Ending;
 use crate::run::{code_check, stats};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
@@ -42,6 +43,9 @@ impl World<'_> {
         if is_believed && !failures.iter().any(|failed| self.is_real_damage(failed)) {
             failures.extend(self.print_totals().err());
         }
+        if is_believed && failures.is_empty() {
+            failures.extend(self.pass_on_states().err());
+        }
         failures.extend(self.flush_if_code_is_intact().err());
         let has_stopped = self.sides[0]
             .members
@@ -51,8 +55,7 @@ impl World<'_> {
             let is_cut_off =
                 !is_believed || !failures.is_empty() || has_stopped && snapshot.may_accept();
             match snapshot.finish(is_cut_off) {
-                // The runtime errors are now expected.
-                Ok(true) => self.code = Code::Done,
+                Ok(Ending::Complete) if !has_stopped => self.code = Code::Done,
                 finished => failures.extend(finished.err()),
             }
         }
@@ -85,19 +88,19 @@ impl World<'_> {
             code = Code::Trap;
         }
         HAS_SUCCEEDED.store(failures.is_empty() && self.has_ended(), Ordering::SeqCst);
-        if !self.is_closed() && (shows_counts || code != Code::Done) {
+        if !self.is_closed() && self.inspector.is_none() && (shows_counts || code != Code::Done) {
             self.show_notes(shows_counts);
         }
         code
     }
 
     fn has_ended(&self) -> bool {
-        self.sides.iter().all(Side::has_ended) || self.is_closed()
+        self.sides.iter().all(Side::has_ended) || self.is_closed() || self.is_answered()
     }
 
     /// A flipped bit can make up a failure, with any exit code. Options for testing can end a run without the sides.
     fn has_reason_to_fail(&self) -> bool {
-        let is_tested = self.sides[0].plan.settings.expect.is_some()
+        let is_tested = self.sides[0].plan.withholds_outputs()
             || !self.comparisons.is_empty()
             || !self.sides[0].plan.settings.flips.is_empty();
         self.sides.iter().all(|side| side.has_failed) || interrupt::is_requested() || is_tested
@@ -116,6 +119,22 @@ impl World<'_> {
             ));
         }
         self.pass_on()
+    }
+
+    fn pass_on_states(&mut self) -> Result<(), Failed> {
+        let Some(snapshot) = self
+            .snapshot
+            .as_mut()
+            .filter(|snapshot| snapshot.is_exact())
+        else {
+            return Ok(());
+        };
+        let lines = agreed(&mut self.sides, "the state", |side| {
+            side.state_lines(&mut self.machines)
+        })?;
+        lines
+            .lines()
+            .try_for_each(|line| snapshot.state(line, &self.sides[0]))
     }
 
     fn flush_if_code_is_intact(&mut self) -> Result<(), Failed> {

@@ -1,0 +1,115 @@
+//! The first line of a file of expected outputs, which has its format and the options of its run.
+
+use super::exact::Kind;
+use super::failure::Failure;
+use pasc_traces::json;
+use serde_json::Value as Json;
+use std::fs::File;
+use std::io::{BufRead, BufReader, Read};
+use std::path::Path;
+
+/// The format that this version writes.
+pub const FORMAT: u64 = 2;
+/// The format of files that name none.
+const LOOSE_FORMAT: u64 = 1;
+/// How much of a damaged file is searched for its header.
+const MAX_SEARCHED_BYTES: u64 = 1 << 20;
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Header {
+    pub format: u64,
+    pub options: Vec<String>,
+}
+
+impl Default for Header {
+    fn default() -> Header {
+        Header {
+            format: LOOSE_FORMAT,
+            options: Vec::new(),
+        }
+    }
+}
+
+impl Header {
+    pub fn is_exact(&self) -> bool {
+        self.format > LOOSE_FORMAT
+    }
+
+    /// The header of a new file, without a newline.
+    pub fn line(options: &[String]) -> String {
+        let quoted = Vec::from_iter(
+            options
+                .iter()
+                .map(|option| Json::from(option.as_str()).to_string()),
+        );
+        format!(
+            "{{\"format\": {FORMAT}, \"options\": [{}]}}",
+            quoted.join(", ")
+        )
+    }
+
+    /// Reads the first object of a file, which need not be a header.
+    pub(super) fn of(first: &Json) -> Result<Option<Header>, &'static str> {
+        let options = first.get("options").and_then(Json::as_array);
+        let format = match (first.get("format"), options) {
+            (None, None) if Kind::of(first).is_some() => {
+                return Err("the first line, with the format and the options, is missing");
+            }
+            (None, None) => return Ok(None),
+            (None, Some(_)) => LOOSE_FORMAT,
+            (Some(format), _) => format.as_u64().ok_or("`format` must be a number")?,
+        };
+        if options.is_none() && format <= FORMAT {
+            return Err("`options` must be a list");
+        }
+        let text = |option: &Json| {
+            option
+                .as_str()
+                .map_or_else(|| option.to_string(), str::to_owned)
+        };
+        let options = options.into_iter().flatten().map(text).collect();
+        Ok(Some(Header { format, options }))
+    }
+
+    /// The header of a file that does not start with one, as after a merge conflict. `None` if there is any doubt.
+    pub fn salvage(path: &Path) -> Option<Header> {
+        let lines = first_lines(path);
+        let objects = Vec::from_iter(lines.iter().filter_map(|line| json::parse(line).ok()));
+        let mut headers =
+            Vec::from_iter(objects.iter().filter_map(|object| Header::of(object).ok()?));
+        headers.dedup();
+        let has_conflict = lines.first()?.starts_with("<<<<<<<");
+        let is_loose = objects.iter().all(|object| Kind::of(object).is_none());
+        match &headers[..] {
+            [] if has_conflict && is_loose => Some(Header::default()),
+            [only] => Some(only.clone()),
+            _ => headers.into_iter().find(|header| header.format > FORMAT),
+        }
+    }
+}
+
+/// Whether a damaged file once held expected outputs, to judge by its name or its lines.
+pub fn resembles_snapshot(path: &Path) -> bool {
+    let is_own = |line: Json| {
+        Kind::of(&line).is_some()
+            || Failure::is_in(&line) && line.get("text").is_some()
+            || line.get("crc").is_some()
+    };
+    let is_named = path
+        .file_name()
+        .is_some_and(|name| name.to_string_lossy().contains("expected"));
+    is_named
+        || first_lines(path)
+            .iter()
+            .any(|line| json::parse(line).is_ok_and(is_own))
+}
+
+fn first_lines(path: &Path) -> Vec<String> {
+    let start = File::open(path).map(|file| BufReader::new(file.take(MAX_SEARCHED_BYTES)));
+    let lines = start
+        .into_iter()
+        .flat_map(|start| start.split(b'\n').map_while(Result::ok));
+    lines
+        .map(|line| String::from_utf8_lossy(&line).into_owned())
+        .collect()
+}

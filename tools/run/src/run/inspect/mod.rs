@@ -1,0 +1,144 @@
+//! `--explain` and `--changes`: a run that prints why something happened, instead of its outputs.
+//!
+//! Both use a build of the program that reports to the run. Such a run only informs people, so one side writes its text.
+
+mod explanation;
+mod watch;
+
+use super::side::Side;
+use crate::process::Process;
+use explanation::Explanation;
+use pasc_console::exit::Failed;
+use pasc_console::report::{count_grouped, say};
+use pasc_traces::Record;
+use pasc_vm::process::{Failure, Handled};
+use std::str::FromStr;
+use watch::Watch;
+
+/// The most inputs that one line of a trace gets explained.
+const MAX_EXPLAINED: u64 = 100;
+
+/// What a run is asked.
+#[derive(Clone, PartialEq)]
+pub(crate) enum Question {
+    Explain(Selector),
+    /// Which inputs changed a path in the state of the process with this index.
+    Changes(usize, String),
+}
+
+/// Which inputs to explain.
+#[derive(Clone, PartialEq)]
+pub(crate) enum Selector {
+    /// A line of the named file, or of the first one.
+    Line(Option<String>, u64),
+    /// By its number in the run, from 1.
+    Input(u64),
+}
+
+impl FromStr for Selector {
+    type Err = &'static str;
+
+    fn from_str(text: &str) -> Result<Selector, &'static str> {
+        let number = |digits: &str| {
+            digits
+                .parse()
+                .map_err(|_| "expected LINE, FILE:LINE or input:NUMBER")
+        };
+        Ok(match text.rsplit_once(':') {
+            Some(("input", digits)) => Selector::Input(number(digits)?),
+            Some((file, digits)) => Selector::Line(Some(file.to_owned()), number(digits)?),
+            None => Selector::Line(None, number(text)?),
+        })
+    }
+}
+
+pub(super) struct Inspector<'a> {
+    question: &'a Question,
+    /// The inputs that were selected, or that changed the path.
+    found: u64,
+    /// Whether no later input can matter.
+    pub(super) is_done: bool,
+    /// Of the input that is running.
+    explanation: Option<Explanation>,
+    watch: Watch,
+}
+
+impl<'a> Inspector<'a> {
+    pub(super) fn new(question: &'a Question) -> Inspector<'a> {
+        Inspector {
+            question,
+            found: 0,
+            is_done: false,
+            explanation: None,
+            watch: Watch::default(),
+        }
+    }
+
+    /// The text that comes before all inputs.
+    pub(super) fn begin<'p>(
+        &mut self,
+        machines: &mut [Box<dyn Process<'p> + 'p>],
+    ) -> Result<String, Failed> {
+        match self.question {
+            Question::Explain(_) => Ok(String::new()),
+            Question::Changes(process, path) => self.watch.begin(machines[*process].as_mut(), path),
+        }
+    }
+
+    /// Runs the present input of a side.
+    pub(super) fn run<'m>(
+        &mut self,
+        side: &Side,
+        machine: &'m mut (dyn Process<'_> + '_),
+        record: &Record,
+    ) -> Result<Handled<'m>, Failure> {
+        if let Question::Explain(selector) = self.question {
+            let is_selected = side.is_selected(selector);
+            self.is_done = !is_selected && self.found > 0;
+            self.found += u64::from(is_selected);
+            if is_selected && self.found <= MAX_EXPLAINED {
+                return Explanation::record(machine, record, &mut self.explanation);
+            }
+        }
+        machine.run(record)
+    }
+
+    /// The text about the input that has just run.
+    pub(super) fn describe<'p>(
+        &mut self,
+        side: &Side,
+        machine: &mut (dyn Process<'p> + 'p),
+    ) -> Result<String, Failed> {
+        match (self.question, self.explanation.take()) {
+            (_, Some(explanation)) => {
+                let gap = if self.found > 1 { "\n" } else { "" };
+                Ok(gap.to_owned() + &explanation.text(side, machine)?)
+            }
+            (Question::Changes(process, path), _) if *process == side.input.process => {
+                let text = self.watch.changes(side, machine, path)?;
+                self.found += u64::from(!text.is_empty());
+                Ok(text)
+            }
+            _ => Ok(String::new()),
+        }
+    }
+
+    pub(super) fn finish(&self, side: &Side) -> Result<(), Failed> {
+        let inputs = count_grouped(self.found, "input");
+        match self.question {
+            Question::Explain(_) if self.found == 0 => {
+                return Err(Failed::usage(format!(
+                    "`--explain` names no input; name the line on which a record starts. The run ended at {} after {}",
+                    side.parser.place(),
+                    count_grouped(side.counts.inputs, "input")
+                )));
+            }
+            Question::Explain(_) if self.found > MAX_EXPLAINED => say(format!(
+                "note: {inputs} belong to this line, and only the first {MAX_EXPLAINED} are shown; `--explain input:NUMBER` shows any one"
+            )),
+            Question::Explain(_) => {}
+            Question::Changes(_, path) => say(format!("{inputs} changed `{path}`")),
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,188 @@
+//! Names the present input of a side: where it comes from, and what it says.
+
+use super::Side;
+use crate::literal::{literal, text};
+use crate::run::inspect::Selector;
+use crate::{message, state};
+use pasc_snapshots::expected::{Cause, Kind};
+use pasc_traces::json::{self, Style};
+use pasc_traces::{brief, shown};
+use pasc_vm::frame::Frame;
+use pasc_vm::program::{HandlerKind, TimerId};
+use pasc_vm::timer::{Order, start_input};
+use pasc_vm::types::TypeId;
+use pasc_vm::wire;
+use std::fmt::Write;
+use std::path::Path;
+
+/// A snapshot names a longer input without its body, which the trace has.
+const MAX_BODY_BYTES: usize = 1000;
+
+enum Content<'f> {
+    Start,
+    /// With its encoded key.
+    Timer(TimerId, &'f [u8]),
+    Message(Frame<'f>, TypeId),
+    /// Damaged, or of another program.
+    Unknown,
+}
+
+impl Side<'_> {
+    fn content(&self) -> Content<'_> {
+        let program = self.whose().program;
+        let bytes = &self.input.record.frame;
+        let message = || {
+            let frame = Frame::parse(bytes).ok()?;
+            Some(Content::Message(
+                frame,
+                program.message_record(program.find_fingerprint(frame.fingerprint)?)?,
+            ))
+        };
+        match Order::parse(bytes) {
+            _ if *bytes == start_input() => Content::Start,
+            Ok((order, key)) if (order.timer.0 as usize) < program.timers.len() => {
+                Content::Timer(order.timer, key)
+            }
+            _ => message().unwrap_or(Content::Unknown),
+        }
+    }
+
+    /// The handlers that could take the input.
+    pub(in crate::run) fn handler_kind(&self) -> Option<HandlerKind> {
+        match self.content() {
+            Content::Start => Some(HandlerKind::Start),
+            Content::Timer(timer, _) => Some(HandlerKind::Timer(timer)),
+            Content::Message(frame, _) => self
+                .whose()
+                .program
+                .find_fingerprint(frame.fingerprint)
+                .map(HandlerKind::Message),
+            Content::Unknown => None,
+        }
+    }
+
+    /// The type of the message, or the timer with its key.
+    pub(in crate::run) fn input_name(&self) -> String {
+        let program = self.whose().program;
+        match self.content() {
+            Content::Start => "start".to_owned(),
+            Content::Timer(timer, key) => {
+                let timer = &program.timers[timer.0 as usize];
+                let name = format!("timer {}", timer.name);
+                match wire::decode_value(&program.types, timer.key, key) {
+                    Some(key) => state::timer_name(&name, &program.types, timer.key, &key),
+                    None => name,
+                }
+            }
+            Content::Message(_, record) => program.types.name(record),
+            Content::Unknown => "an unknown or damaged message".to_owned(),
+        }
+    }
+
+    /// The input as a test would write it.
+    pub(in crate::run) fn input_text(&self) -> String {
+        let program = self.whose().program;
+        match (
+            self.content(),
+            message::decode(program, &self.input.record.frame),
+        ) {
+            (Content::Message(frame, _), Some((ty, value))) => {
+                format!(
+                    "{} from {}",
+                    brief(&literal(&program.types, ty, &value)),
+                    text(frame.sender)
+                )
+            }
+            _ => self.input_name(),
+        }
+    }
+
+    /// The line of the input in a snapshot. It has no number, which an earlier input would change.
+    pub(in crate::run) fn input_line(&self) -> (Kind, String) {
+        let whose = self.whose();
+        let types = &whose.program.types;
+        let kind = if self.input.is_record {
+            Kind::Input
+        } else {
+            Kind::Event
+        };
+        let mut line = format!("{{\"{}\": {{", kind.key());
+        let add_text = |key: &str, value: &str, line: &mut String| {
+            line.extend(["\"", key, "\": "]);
+            json::quote(value, line);
+            line.push_str(", ");
+        };
+        let add_value = |key: &str, ty: TypeId, bytes: &[u8], line: &mut String| {
+            let mut value = String::new();
+            if bytes.len() <= MAX_BODY_BYTES
+                && json::write_body(Style::Plain, types, ty, bytes, &mut value).is_some()
+            {
+                line.extend(["\"", key, "\": ", &value, ", "]);
+            }
+        };
+        // Writing to a String cannot fail.
+        if self.input.fired_until.is_some() {
+            let _ = write!(line, "\"at\": {}, ", self.input.record.time);
+        }
+        if self.members.len() > 1 {
+            add_text("to", whose.own, &mut line);
+        }
+        match self.content() {
+            Content::Start => line += "\"start\": true, ",
+            Content::Timer(timer, key) => {
+                let timer = &whose.program.timers[timer.0 as usize];
+                add_text("timer", &timer.name, &mut line);
+                if !key.is_empty() {
+                    add_value("key", timer.key, key, &mut line);
+                }
+            }
+            Content::Message(frame, record) => {
+                add_text("from", frame.sender, &mut line);
+                add_text("type", &types.name(record), &mut line);
+                // A message from a process of the run is that process's output, or no output at all.
+                if self.input.is_record {
+                    add_value("body", record, frame.body, &mut line);
+                }
+            }
+            Content::Unknown => {
+                let _ = write!(line, "\"bytes\": {}, ", self.input.record.frame.len());
+            }
+        }
+        line.truncate(line.len() - ", ".len());
+        (kind, line + "}}")
+    }
+
+    /// Where several records share a line, only the number of an input tells them apart.
+    pub(in crate::run) fn cause(&self) -> Cause {
+        let (file, line) = self.parser.position();
+        let number = self.counts.inputs;
+        if self.shares_line {
+            return Cause {
+                place: format!("{} (input {number})", self.place()),
+                selector: format!("input:{number}"),
+            };
+        }
+        Cause {
+            place: self.place(),
+            selector: if self.plan.job.files.len() > 1 {
+                format!("{file}:{line}")
+            } else {
+                line.to_string()
+            },
+        }
+    }
+
+    /// A line selects its record, the timers that fire before it, and whatever follows from them.
+    pub(in crate::run) fn is_selected(&self, selector: &Selector) -> bool {
+        let (file, line) = self.parser.position();
+        match selector {
+            Selector::Input(number) => self.counts.inputs == *number,
+            Selector::Line(None, wanted) => {
+                line == *wanted && file == shown(&self.plan.job.files[0], "stdin")
+            }
+            Selector::Line(Some(name), wanted) => {
+                line == *wanted && Path::new(file).ends_with(name.trim_start_matches("./"))
+            }
+        }
+    }
+}
