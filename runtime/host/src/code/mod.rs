@@ -89,6 +89,8 @@ impl Pages {
         let mut page = vec![0; self.page_bytes];
         for mapping in &mut self.mappings {
             let first = mapping.addresses.start / self.page_bytes as u64;
+            // The pages whose first checksum relies on their being shared with the file.
+            let mut trusted = Vec::new();
             for (index, entry) in
                 entries(&self.page_map, first, mapping.checksums.len())?.enumerate()
             {
@@ -103,6 +105,7 @@ impl Pages {
                         && (entry & SHARED != 0 || is_first_pass && !mapping.is_executable)
                 {
                     mapping.checksums[index] = Some(crc);
+                    trusted.extend((known.is_none() && mapping.is_executable).then_some(index));
                     continue;
                 }
                 // A probe may come or go at any time, so the rest works on a copy.
@@ -134,6 +137,7 @@ impl Pages {
                     )));
                 }
             }
+            mapping.forget_private(&self.page_map, first, &trusted)?;
         }
         Ok(None)
     }
@@ -156,6 +160,20 @@ impl Mapping {
         }
         at(memory, address)?.read_exact(buffer)?;
         Ok(crc32fast::hash(buffer))
+    }
+
+    /// A probe may have arrived since the page map was read, and be part of a new checksum. The next check compares such a page with its file.
+    fn forget_private(&mut self, page_map: &File, first: u64, indexes: &[usize]) -> io::Result<()> {
+        if indexes.is_empty() {
+            return Ok(());
+        }
+        let entries = Vec::from_iter(entries(page_map, first, self.checksums.len())?);
+        for &index in indexes {
+            if entries[index] & LOADED != 0 && entries[index] & SHARED == 0 {
+                self.checksums[index] = None;
+            }
+        }
+        Ok(())
     }
 
     /// The same page from its file, unless an upgrade has replaced that. The running binary can always be opened.
@@ -225,4 +243,33 @@ fn page_bytes() -> io::Result<usize> {
         .iter()
         .find(|[key, _]| *key == AT_PAGESZ);
     Ok(found.ok_or(io::ErrorKind::Unsupported)?[1])
+}
+
+#[cfg(all(test, target_os = "linux", target_arch = "x86_64"))]
+mod tests {
+    use super::*;
+    use std::os::unix::fs::FileExt;
+
+    #[test]
+    fn a_probe_that_arrives_during_the_first_check_can_leave_again() -> io::Result<()> {
+        let mut pages = Pages::open()?;
+        let here = (Pages::open as *const ()).addr() as u64;
+        pages
+            .mappings
+            .retain(|mapping| mapping.addresses.contains(&here));
+        // The last byte of the code is never executed. Reading it loads its page.
+        let address = pages.mappings[0].addresses.end - 1;
+        let memory = File::options()
+            .read(true)
+            .write(true)
+            .open("/proc/self/mem")?;
+        let mut original = [0];
+        memory.read_exact_at(&mut original, address)?;
+        // Some kernels forbid such writes, and then no probe can arrive.
+        let write = |byte: u8| _ = memory.write_all_at(&[byte], address);
+        assert_eq!(pages.check(&|| write(0xcc))?, None);
+        write(original[0]);
+        assert_eq!(pages.check(&|| {})?, None);
+        Ok(())
+    }
 }
