@@ -1,7 +1,7 @@
 //! `--explain`, `--changes`, and the inputs that differences and `debug` lines name.
 
 use super::{Project, RUN, deposit, show};
-use crate::common::assert_has;
+use crate::common::{Ran, assert_has, command};
 
 #[test]
 fn the_hints_of_a_difference_lead_to_the_source_line() {
@@ -114,4 +114,38 @@ fn a_path_is_any_expression_of_any_process() {
             .join("\n")
     );
     assert_has(&changes("acounts", 2), "did you mean `accounts`");
+}
+
+#[test]
+fn a_path_can_be_a_timer_or_larger_than_a_message() {
+    let project = Project::bank(
+        "causes_timer_path",
+        &[deposit("ann", 4), deposit("bob", 5), deposit("ann", 6)],
+    );
+    project.edit(
+        "log.push(m.cents)",
+        "set reminder(sender) in m.cents * 1h\n    for n in 0..300 { log.push(n) }",
+    );
+    let changes = |path, code| {
+        let args = [
+            "run",
+            "bank.pasc",
+            "--trace",
+            "trace.jsonl",
+            "--limit",
+            "message_bytes=200",
+            "--changes",
+            path,
+        ];
+        let ran = Ran::of(command(&args).current_dir(&project.0).output().unwrap());
+        assert_eq!(ran.code, code, "{}", ran.err);
+        ran.out + &ran.err
+    };
+    assert_has(
+        &changes("timer reminder(\"ann\")", 0),
+        "trace.jsonl:3: timer reminder(\"ann\"): 4h -> 6h, by Deposit { cents: 6 } from \"ann\"\n2 inputs",
+    );
+    assert_has(&changes("timer reminder", 0), "3 inputs changed");
+    assert_has(&changes("timer other", 2), "the program has no timer other");
+    assert_has(&changes("log", 0), "trace.jsonl:3: log[799]: absent -> 199");
 }

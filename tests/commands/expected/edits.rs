@@ -13,12 +13,12 @@ const EXAMPLES: [&str; 10] = [
     "ledger",
     "lww-store",
     "participant",
-    "pbft",
     "raft",
+    "resp",
 ];
 
 /// Each replaces one occurrence of a text.
-const EDITS: [(&str, &str); 20] = [
+const EDITS: [(&str, &str); 24] = [
     (" + ", " - "),
     (" - ", " + "),
     (" += ", " -= "),
@@ -30,6 +30,10 @@ const EDITS: [(&str, &str); 20] = [
     (" > ", " >= "),
     (" >= ", " > "),
     (" and ", " or "),
+    (" or ", " and "),
+    (" * ", " + "),
+    ("max(", "min("),
+    ("false", "true"),
     ("true", "false"),
     (" 0", " 1"),
     (" 1", " 2"),
@@ -80,7 +84,8 @@ fn behaviour(project: &Project, address: &str) -> Option<Vec<String>> {
     (!ran.err.contains("error[")).then(|| outputs.chain(problems).collect())
 }
 
-fn search(name: &str, examples: &[&str], edits_per_example: usize) {
+/// Returns the number of edits that compile.
+fn search(name: &str, examples: &[&str], edits_per_example: usize) -> usize {
     let project = Project(folder(name));
     let mut wrong = Vec::new();
     let mut verdicts = [0, 0];
@@ -131,19 +136,17 @@ fn search(name: &str, examples: &[&str], edits_per_example: usize) {
         wrong.len(),
         wrong.join("\n")
     );
-    assert!(
-        verdicts.iter().all(|count| *count > 0)
-            && verdicts.iter().sum::<usize>() * 2 > examples.len() * edits_per_example
-    );
+    assert!(verdicts.iter().all(|count| *count > 0));
+    verdicts.iter().sum()
 }
 
 #[test]
 fn a_few_edits_get_the_right_verdict() {
-    search("edits_few", &["ledger"], 8);
+    assert_eq!(search("edits_few", &["ledger"], 8), 8);
 }
 
 #[test]
 #[ignore = "second tier: compiles and runs hundreds of programs"]
 fn hundreds_of_edits_get_the_right_verdict() {
-    search("edits_many", &EXAMPLES, 50);
+    assert!(search("edits_many", &EXAMPLES, 80) >= 300);
 }

@@ -161,3 +161,11 @@ fn an_invariant_that_reaches_a_limit_is_named() {
     let said = project.expect(&format!("{RUN} --accept --limit instructions=1000"), 0);
     assert_has(&said, "the invariant \"slow\" is no longer checked");
 }
+
+#[test]
+fn another_order_of_entries_is_named() {
+    let project = Project::bank("exact_order", &[deposit("ann", 1), deposit("bob", 1)]);
+    project.accept("");
+    project.write("trace.jsonl", &(deposit("bob", 1) + &deposit("ann", 1)));
+    assert_has(&project.expect(RUN, 1), "its entries in another order");
+}

@@ -149,3 +149,29 @@ fn insta_gets_the_texts_of_the_files() {
         "docs/first/trace.jsonl"
     ));
 }
+
+#[test]
+fn a_given_option_replaces_only_its_own_setting() {
+    let (project, _) = accepted("files_merged");
+    for (given, recorded) in [
+        (
+            " --as-service --seed 5",
+            r#"["--param=fee=3", "--seed=5", "--as-service"]"#,
+        ),
+        (
+            " --param fee=4",
+            r#"["--param=fee=4", "--seed=5", "--as-service"]"#,
+        ),
+        (
+            " --seed 0 --until 1",
+            r#"["--param=fee=4", "--as-service", "--until=1"]"#,
+        ),
+    ] {
+        project.accept(given);
+        assert_has(&project.read("expected.jsonl"), recorded);
+    }
+    assert_has(
+        &project.expect("test trace.jsonl", 0),
+        "later inputs are not checked",
+    );
+}

@@ -28,7 +28,14 @@ fn one_trace_or_listing_runs_and_is_accepted_alone() {
     ] {
         assert!(!project.expect(&format!("test {name}"), 0).contains("month"));
     }
-    Project(project.0.join("traces")).expect("test week.jsonl", 0);
+    let inside = Project(project.0.join("traces"));
+    inside.expect("test week.jsonl", 0);
+    for said in [
+        inside.expect("test --all", 1),
+        project.expect("test traces", 1),
+    ] {
+        assert_has(&said, "1 trace passed, 1 failed");
+    }
     assert_has(
         &project.expect("test traces/month.jsonl", 1),
         "`pasc test --accept traces/month.jsonl` saves it",
@@ -83,4 +90,20 @@ fn every_report_has_every_trace_and_listing() {
     ] {
         assert_has(&junit, part);
     }
+}
+
+#[test]
+fn a_renamed_trace_is_told_how_to_keep_its_options() {
+    let project = project("named_renamed");
+    std::fs::rename(
+        project.0.join("traces/week.jsonl"),
+        project.0.join("traces/days.jsonl"),
+    )
+    .unwrap();
+    let said = project.expect("test traces", 1);
+    assert!(
+        said.starts_with("error: traces/week.expected.jsonl: no trace belongs to it"),
+        "{said}"
+    );
+    assert_has(&said, "to keep its options (--param=fee=3)");
 }

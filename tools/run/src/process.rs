@@ -6,6 +6,7 @@ use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
+use pasc_vm::limits::Limits;
 use pasc_vm::process::{Batch, End, Owner};
 use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
@@ -140,6 +141,8 @@ pub(crate) trait Process<'p> {
     fn commits(&self) -> u64;
     /// What the last input or probe has used of the limit.
     fn instructions_used(&mut self) -> u64;
+    fn set_limits(&mut self, limits: &Limits);
+    fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure>;
 }
 
 impl<'p, M: Mode> Process<'p> for Host<'p, M> {
@@ -226,6 +229,14 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
 
     fn instructions_used(&mut self) -> u64 {
         self.process.instructions_used()
+    }
+
+    fn set_limits(&mut self, limits: &Limits) {
+        self.process.set_limits(limits);
+    }
+
+    fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
+        self.process.variable(name)
     }
 }
 

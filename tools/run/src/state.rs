@@ -12,6 +12,8 @@ const MAX_VARIABLE_BYTES: usize = 2 << 20;
 /// A record that is longer than this gets a line for each field.
 const MAX_RECORD_BYTES: usize = 200;
 const DIGEST_BYTES: usize = 16;
+/// How the name of a timer's variable starts.
+pub(crate) const TIMER: &str = "timer ";
 
 /// A variable, or a timer that is set.
 struct Part<'v> {
@@ -156,7 +158,7 @@ impl Writer<'_> {
 
 /// A path with its old and its new value.
 pub(crate) struct Change {
-    path: String,
+    pub(crate) path: String,
     values: [Option<String>; 2],
 }
 
@@ -187,6 +189,26 @@ pub(crate) fn changes(program: &Program, states: [&Value; 2]) -> Vec<Change> {
         }
     }
     found
+}
+
+/// Like [`changes`], for two values of one variable.
+pub(crate) fn variable_changes(program: &Program, name: &str, values: [&Value; 2]) -> Vec<Change> {
+    let types = &program.types;
+    let states = values.map(|value| {
+        let fields = types.fields(program.state_record).iter();
+        Value::Record(
+            fields
+                .map(|field| {
+                    if field.name == name {
+                        value.clone()
+                    } else {
+                        Value::empty(types, field.ty)
+                    }
+                })
+                .collect(),
+        )
+    });
+    changes(program, states.each_ref())
 }
 
 /// What each side has under each key.

@@ -29,9 +29,9 @@ pub(super) fn of(expected: &[Step], got: &[Step], has_ended: bool, style: Style)
     let mut pairs = pairs(&expected, &got);
     while !has_ended && pairs.pop_if(|(_, got)| got.is_none()).is_some() {}
     let mut difference = Difference::default();
-    difference.add_inputs(&pairs, style);
+    let next_line = difference.add_inputs(&pairs, style);
     if has_ended {
-        difference.add_state(&expected_states, &got_states, style);
+        difference.add_state(&expected_states, &got_states, next_line, style);
     }
     difference
 }
@@ -63,14 +63,15 @@ fn effects(step: Option<&Step>) -> &[String] {
 }
 
 impl Difference {
-    fn add_inputs(&mut self, pairs: &[Pair], style: Style) {
+    /// Returns the number of the line after them.
+    fn add_inputs(&mut self, pairs: &[Pair], style: Style) -> usize {
         let mut shown = 0;
         let mut left_out = 0;
         // The line of the file where the next input stands, or would stand.
         let mut number = 2;
         for &(expected, got) in pairs {
             let first = expected.map_or(number, |step| step.first_line.max(1) as usize);
-            number = first + expected.map_or(0, |step| 1 + step.effects.len());
+            number = first + expected.or(got).map_or(0, |step| 1 + step.effects.len());
             let has_same_input = expected.map(|step| &step.input) == got.map(|step| &step.input);
             if effects(expected) != effects(got) {
                 self.first_input = self
@@ -115,9 +116,10 @@ impl Difference {
             let noun = if left_out == 1 { "input" } else { "inputs" };
             let _ = writeln!(self.lines, "… and {left_out} more {noun}{}", style.advice());
         }
+        number
     }
 
-    fn add_state(&mut self, expected: &[&Step], got: &[&Step], style: Style) {
+    fn add_state(&mut self, expected: &[&Step], got: &[&Step], next_line: usize, style: Style) {
         let [old, new] = [expected, got].map(|steps| {
             Vec::from_iter(
                 steps
@@ -126,11 +128,22 @@ impl Difference {
                     .map(String::as_str),
             )
         });
-        let first = expected.first().map_or(1, |step| step.first_line as usize);
+        let first = expected
+            .first()
+            .map_or(next_line, |step| step.first_line as usize);
         let Some(lines) = between_in(style.without_context(), &old, &new, first) else {
             return;
         };
-        self.lines += "the final state:\n";
+        let [sorted_old, sorted_new] = [&old, &new].map(|lines| {
+            let mut sorted = lines.clone();
+            sorted.sort_unstable();
+            sorted
+        });
+        self.lines += if sorted_old == sorted_new {
+            "the final state has its entries in another order, which a loop over them would see:\n"
+        } else {
+            "the final state:\n"
+        };
         self.lines += &lines;
         let hunks = align(&old, &new);
         let mut changed = hunks
@@ -140,12 +153,10 @@ impl Difference {
     }
 }
 
-/// The path in a line of the state. A timer has none.
+/// The path in a line of the state.
 fn path_of(line: &str) -> Option<String> {
     let line = json::parse(line).ok()?;
-    let path = line[Kind::State.key()]
-        .as_str()
-        .filter(|path| !path.starts_with("timer "))?;
+    let path = line[Kind::State.key()].as_str()?;
     Some(match line["process"].as_str() {
         Some(process) => format!("{process}/{path}"),
         None => path.to_owned(),

@@ -9,7 +9,7 @@ const INTRODUCTION: &str = "\
 
 <!-- Generated from the tables in vm/src/program/instructions.rs and natives.rs. Do not edit. -->
 
-This page describes every instruction and native function that a [listing](../learning/listings.md) can show. To look one up on the
+This page describes every instruction and native function that a [listing](docs/learning/listings.md) can show. To look one up on the
 command line, run `pasc explain load_state`.
 
 ## Reading an instruction
@@ -23,7 +23,7 @@ command line, run `pasc explain load_state`.
 ```
 
 A line with `|` is a statement of the source, and the instructions below it come from that statement. The name before `=` receives the result.
-[Listings](../learning/listings.md#read-the-code) explains the names of values, fields and labels. `pasc disasm` shows the same instructions with
+[Listings](docs/learning/listings.md#read-the-code) explains the names of values, fields and labels. `pasc disasm` shows the same instructions with
 their registers, offsets and positions, and prints the result as the first operand.
 
 | term | meaning |
@@ -100,8 +100,10 @@ pub fn entries() -> impl Iterator<Item = Entry> {
 
 /// The text of `docs/reference/instructions.md`.
 pub fn page() -> String {
+    // The page lies in `docs/reference/`.
+    let introduction = INTRODUCTION.replace("](docs/", "](../");
     format!(
-        "{INTRODUCTION}\n## All instructions\n\n{}\n## Native functions\n\n\
+        "{introduction}\n## All instructions\n\n{}\n## Native functions\n\n\
          The instruction `native` calls these functions. None of them modifies its arguments.\n\n{}",
         table(instructions()),
         table(natives())

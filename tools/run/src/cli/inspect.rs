@@ -15,7 +15,7 @@ pub struct InspectArgs {
     explain: Option<Selector>,
     /// List the inputs that changed this part of the state, such as `accounts["ann"].cents`
     ///
-    /// Any expression that an invariant could contain works. If you run several processes, write ADDRESS/PATH.
+    /// Any expression that an invariant could contain works, and so does `timer NAME(KEY)`. If you run several processes, write ADDRESS/PATH.
     #[arg(long, value_name = "PATH", help_heading = HEADING)]
     changes: Option<String>,
 }

@@ -26,9 +26,9 @@ pub(crate) struct Snapshots<'a> {
 }
 
 enum Comparison<'a> {
-    Exact(Exact<'a>),
+    Exact(Box<Exact<'a>>),
     /// With the input at which the first difference has shown.
-    Loose(Loose<'a>, Option<Cause>),
+    Loose(Box<Loose<'a>>, Option<Cause>),
     /// There is only a new file to write.
     None,
 }
@@ -80,8 +80,10 @@ impl<'a> Snapshot<'a> {
         }
         if (review.may_accept() || review.project_command.is_some()) && !path.exists() {
             snapshot.other_change = Some("does not exist yet".to_owned());
-            snapshot.comparison =
-                Comparison::Exact(Exact::new(Source::empty(&snapshot.name), processes));
+            snapshot.comparison = Comparison::Exact(Box::new(Exact::new(
+                Source::empty(&snapshot.name),
+                processes,
+            )));
         } else {
             snapshot.read(path, processes)?;
         }
@@ -120,17 +122,22 @@ impl<'a> Snapshot<'a> {
             )));
         }
         if header.options != self.settings.options {
+            let remark = if header.is_exact() {
+                ""
+            } else {
+                "; `pasc run` ignores those of a file in this older format, and `pasc test` keeps them"
+            };
             self.other_options =
-                Some(header.options.join(" ")).filter(|options| !options.is_empty());
+                (!header.options.is_empty()).then(|| header.options.join(" ") + remark);
             self.other_change = may_accept.then(|| "records other options".to_owned());
         }
         self.comparison = if header.is_exact() {
-            Comparison::Exact(Exact::new(source, processes))
+            Comparison::Exact(Box::new(Exact::new(source, processes)))
         } else {
             self.other_change = may_accept.then(|| {
                 format!("is not in format {FORMAT}, which also has the inputs and the final state")
             });
-            Comparison::Loose(Loose::new(source, processes), None)
+            Comparison::Loose(Box::new(Loose::new(source, processes)), None)
         };
         Ok(())
     }
@@ -261,7 +268,7 @@ impl<'a> Snapshot<'a> {
         };
         if let Some(options) = &self.other_options {
             say(format!(
-                "note: {name} was recorded with other options: {options}"
+                "warning: {name} was recorded with other options: {options}"
             ));
         }
         let lines = difference
@@ -279,7 +286,12 @@ impl<'a> Snapshot<'a> {
             advice: "if this is right, `--accept` saves it".to_owned(),
         })?;
         self.new.map(Target::finish).transpose()?;
-        say(format!("{name}: saved the outputs"));
+        let options =
+            Vec::from_iter(self.settings.options.iter().map(|option| quoted(option))).join(" ");
+        say(match options.as_str() {
+            "" => format!("{name}: saved the outputs"),
+            _ => format!("{name}: saved the outputs, with {options}"),
+        });
         Ok(Ending::Complete)
     }
 

@@ -1,5 +1,6 @@
 //! `pasc run`: gives a trace to one process or several, and prints what they send.
 
+mod context;
 mod job;
 mod plan;
 mod recorded;
@@ -14,20 +15,15 @@ use super::inspect::InspectArgs;
 use crate::cli::mode::{self, ModeName};
 use crate::cli::optimise::OptimiseArgs;
 use crate::cli::{PROGRAM, assignment, placement};
-use crate::coverage::Coverage;
-use crate::load;
 use crate::process::{Subject, TimersBy};
-use crate::run::{Format, Snapshots, StateForm, StatsForm, code_check};
+use crate::run::{Format, StateForm, StatsForm, code_check};
 use clap::Args;
-use pasc_compare::{Builds, Effort};
+use context::{Context, run_reviewed};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{record, say};
+use pasc_console::report::say;
 use pasc_console::review::Review;
 use pasc_host::guard::twice;
-use pasc_vm::extension::observer;
-use pasc_vm::natives::Native;
 use pasc_vm::record::contents::Contents;
-use std::cell::RefCell;
 use std::path::{Path, PathBuf};
 
 /// Headings in the help.
@@ -79,7 +75,7 @@ pub struct RunArgs {
     /// Whether to detect corruption; repeat the option to run the trace in each mode
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     mode: Vec<ModeName>,
-    /// Compare the run with this file instead of printing its output; exit 1 if they differ. Without options of its own, the run uses those that `--accept` has recorded
+    /// Compare the run with this file instead of printing its output; exit 1 if they differ. The run also gets the options that `--accept` has recorded there, unless you give other values
     #[arg(long, value_name = "FILE", conflicts_with = "output")]
     expect: Option<PathBuf>,
     /// With `--expect`: save the options, each input with its outputs or its error, and the final state in that file
@@ -128,12 +124,12 @@ pub struct RunArgs {
     /// Address of the process [default: the program's file name without its extension]
     #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
     own: Option<String>,
-    /// Seed for the program's random numbers
-    #[arg(long, default_value = "0", value_name = "NUMBER", help_heading = PROGRAM)]
-    seed: u64,
-    /// Pretend that the process has lost its state and restarted this many times; its messages contain this number
-    #[arg(long, default_value = "0", value_name = "COUNT", help_heading = PROGRAM)]
-    incarnation: u64,
+    /// Seed for the program's random numbers [default: 0]
+    #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]
+    seed: Option<u64>,
+    /// Pretend that the process has lost its state and restarted this many times; its messages contain this number [default: 0]
+    #[arg(long, value_name = "COUNT", help_heading = PROGRAM)]
+    incarnation: Option<u64>,
     /// Set a limit of the virtual machine, such as `outputs=100`
     ///
     /// The limits are instructions, call_depth, message_bytes, outputs, temporary_words and state_words.
@@ -204,32 +200,6 @@ pub trait NodeSupport {
     fn check_cluster_file(&self, path: &Path) -> Result<(), Failed>;
 }
 
-/// What a run gets from its caller, besides the arguments.
-struct Session<'a> {
-    node: &'a dyn NodeSupport,
-    review: &'a Review,
-    /// Of `--compare`. With a bounded effort, a program without an unoptimised build is not compared.
-    effort: Effort,
-    /// See [`Snapshots`].
-    command: Option<String>,
-    transcript: Option<&'a RefCell<String>>,
-    /// Gets the lines that ran, instead of a report.
-    coverage: Option<&'a RefCell<Coverage>>,
-}
-
-impl<'a> Session<'a> {
-    fn new(node: &'a dyn NodeSupport, review: &'a Review) -> Session<'a> {
-        Session {
-            node,
-            review,
-            effort: Effort::Unbounded,
-            command: None,
-            transcript: None,
-            coverage: None,
-        }
-    }
-}
-
 /// Takes the results of parsing the command line twice, one for each side of the run.
 pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> {
     let compare = || twice("an argument", |side| Ok::<_, Failed>(both[side]));
@@ -246,7 +216,7 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
     }
     let completed = twice("an argument", |side| recorded::completed(both[side]))?;
     let review = Review::new(args.accept, args.full);
-    let ended = run_reviewed(completed.each_ref(), &Session::new(node, &review));
+    let ended = run_reviewed(completed.each_ref(), &Context::new(node, &review));
     compare()?;
     twice("an argument", |side| Ok::<_, Failed>(&completed[side]))?;
     if ended.is_err() {
@@ -259,143 +229,20 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
         (Err(failed), Some(advice)) if failed.code == Code::Io => {
             Err(Failed::io(format!("{}\n   = {advice}", failed.text)))
         }
+        (Err(mut failed), _)
+            if failed.code == Code::Usage
+                && recorded::options(args) != recorded::options(&completed[0]) =>
+        {
+            let options = recorded::options(&completed[0]).join(" ");
+            failed.text += &format!(
+                "\n   = with those in the first line of the expected outputs, the options are {options}; to remove one, delete it there"
+            );
+            Err(failed)
+        }
         (Ok(Code::Io), Some(advice)) => {
             say(format!("note: {advice}"));
             Ok(Code::Io)
         }
         (ended, _) => ended,
     }
-}
-
-fn run_reviewed(both: [&RunArgs; 2], session: &Session) -> Result<Code, Failed> {
-    let [args, _] = both;
-    if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
-        let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
-        return Err(Failed::usage(text));
-    }
-    if let Some(conflict) = args.conflict() {
-        return Err(Failed::usage(conflict));
-    }
-    if args.two_cores {
-        session.node.use_two_cores()?;
-    }
-    load::keep_debug();
-    if let [mode] = args.mode[..] {
-        return run_in(mode, both, session);
-    }
-    if args.traces().any(|trace| {
-        trace.as_os_str() == "-" || trace.metadata().is_ok_and(|found| !found.is_file())
-    }) {
-        return Err(Failed::usage(
-            "each `--mode` reads the trace again, so it must be a regular file",
-        ));
-    }
-    let mut result = Code::Done;
-    for &mode in &args.mode {
-        say(format!("== {}", mode.label()));
-        let code = run_in(mode, both, session)?;
-        if result == Code::Done {
-            result = code;
-        }
-    }
-    Ok(result)
-}
-
-fn run_in(mode: ModeName, both: [&RunArgs; 2], session: &Session) -> Result<Code, Failed> {
-    let [args, _] = both;
-    let snapshots = Snapshots {
-        review: session.review,
-        options: recorded::options(args),
-        command: session.command.clone(),
-        transcript: session.transcript,
-    };
-    let mut plans = plan::both(both, mode, session.review)?;
-    let state = plan::resume(both, &mut plans, session.node)?;
-    let subjects = &plans[0].subjects;
-    let unoptimised = unoptimised_builds(args, subjects, session.effort)?;
-    let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
-        Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
-    });
-    let builds = match builds.collect::<Result<Vec<_>, _>>() {
-        Err(_) if session.effort == Effort::Bounded => Vec::new(),
-        builds => builds?,
-    };
-    if args.compare && builds.is_empty() {
-        say("note: the program has no unoptimised build to compare with");
-    }
-    let covered = subjects
-        .first()
-        .map(|it| &it.program)
-        .filter(|_| args.coverage.is_wanted());
-    if covered.is_some_and(|first| {
-        !first.calls(Native::Reach) || subjects.iter().any(|it| it.program != *first)
-    }) {
-        return Err(Failed::usage(
-            "coverage needs the source of a program with handlers, and all processes must run that program",
-        ));
-    }
-    let (code, observed) = observer::collect(|| {
-        crate::run::run_from(state, &plans, (&builds, session.effort), &snapshots)
-    });
-    if let Some(program) = covered.filter(|_| code.is_ok()) {
-        let own = RefCell::default();
-        session
-            .coverage
-            .unwrap_or(&own)
-            .borrow_mut()
-            .add(program, &observed.reached);
-        if session.coverage.is_none() {
-            args.coverage.report(&own.borrow())?;
-        }
-    }
-    drop(builds);
-    if matches!(code, Ok(Code::Found))
-        && !session.review.may_accept()
-        && may_expect_released_layout(args, subjects, session.effort)
-    {
-        say(
-            "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
-        );
-        plans
-            .iter_mut()
-            .flat_map(|plan| &mut plan.subjects)
-            .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return crate::run::run_from(None, &plans, (&[], session.effort), &snapshots);
-    }
-    code
-}
-
-fn unoptimised_builds(
-    args: &RunArgs,
-    subjects: &[Subject],
-    effort: Effort,
-) -> Result<Vec<pasc_vm::Program>, Failed> {
-    let files = plan::files(args)?;
-    let compared = files.iter().zip(subjects).filter(|_| args.compare);
-    let compile = || {
-        compared
-            .map(|((_, path), subject)| load::unoptimised(path, &subject.program))
-            .collect()
-    };
-    match effort {
-        Effort::Unbounded => compile(),
-        Effort::Bounded => record(false, compile).0.or(Ok(Vec::new())),
-    }
-}
-
-/// Outputs that were saved with an earlier release must keep passing. The trace has to be read twice for that.
-fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject], effort: Effort) -> bool {
-    let measures =
-        |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
-    let checks_more = args.compare && effort == Effort::Unbounded
-        || args.check
-        || args.from.is_some()
-        || !args.flip.is_empty();
-    let is_loose = |file: &Path| {
-        file.is_file() && recorded::header(file).is_ok_and(|header| !header.is_exact())
-    };
-    args.expect.as_deref().is_some_and(is_loose)
-        && args.traces().all(|trace| trace.is_file())
-        && !checks_more
-        && subjects.iter().any(measures)
 }

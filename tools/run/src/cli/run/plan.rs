@@ -32,7 +32,9 @@ pub(super) fn both<'a>(
         .iter()
         .enumerate()
         .map(|(process, (_, file))| match &question {
-            Some(Question::Changes(watched, path)) if *watched == process => {
+            Some(Question::Changes(watched, path))
+                if *watched == process && !path.starts_with(crate::state::TIMER) =>
+            {
                 load::watching(file, build, path)
             }
             Some(Question::Explain(_)) => load::with_coverage(file, build),
@@ -150,8 +152,8 @@ fn subjects(
         let options = Options {
             limits,
             // Each process draws numbers of its own.
-            random_seed: args.seed.wrapping_add(index as u64),
-            incarnation: args.incarnation,
+            random_seed: args.seed.unwrap_or(0).wrapping_add(index as u64),
+            incarnation: args.incarnation.unwrap_or(0),
             ..keyed
         };
         processes.push(Subject {

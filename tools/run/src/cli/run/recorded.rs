@@ -22,18 +22,36 @@ const RECORDED: [&str; 14] = [
     "--timers",
     "--until",
     "--skip-malformed",
-    CHECK,
+    "--check",
     SERVICE,
     "--advance",
     "--only",
     "--trace",
 ];
 
-const CHECK: &str = "--check";
 const SERVICE: &str = "--as-service";
 
-/// Programs, and the files after the first trace, are named relative to the file of expected outputs.
+/// The options to record: those that were given, unless they have no effect.
 pub(super) fn options(args: &RunArgs) -> Vec<String> {
+    let defaults = [
+        "--seed=0",
+        "--incarnation=0",
+        timers_option(args.usual_timers()),
+    ];
+    let mut options = given(args);
+    options.retain(|option| !defaults.contains(&option.as_str()));
+    options
+}
+
+fn timers_option(timers: TimersBy) -> &'static str {
+    match timers {
+        TimersBy::Auto => "--timers=auto",
+        TimersBy::Trace => "--timers=trace",
+    }
+}
+
+/// Programs, and the files after the first trace, are named relative to the file of expected outputs.
+fn given(args: &RunArgs) -> Vec<String> {
     let mut options = Vec::from_iter(args.own.iter().map(|it| format!("--self={it}")));
     options.extend(
         args.param
@@ -53,22 +71,18 @@ pub(super) fn options(args: &RunArgs) -> Vec<String> {
         ));
     }
     let others = [
-        (args.seed != 0).then(|| format!("--seed={}", args.seed)),
-        (args.incarnation != 0).then(|| format!("--incarnation={}", args.incarnation)),
+        args.seed.map(|seed| format!("--seed={seed}")),
+        args.incarnation
+            .map(|count| format!("--incarnation={count}")),
         args.as_service.then(|| SERVICE.to_owned()),
         args.advance
             .as_ref()
             .map(|time| format!("--advance={time}")),
-        args.timers
-            .filter(|timers| *timers != args.usual_timers())
-            .map(|timers| match timers {
-                TimersBy::Auto => "--timers=auto".to_owned(),
-                TimersBy::Trace => "--timers=trace".to_owned(),
-            }),
+        args.timers.map(|timers| timers_option(timers).to_owned()),
         args.until.map(|it| format!("--until={it}")),
         (args.skip_malformed || args.malformed.as_deref() == Some("skip"))
             .then(|| "--skip-malformed".to_owned()),
-        args.check.then(|| CHECK.to_owned()),
+        args.check.then(|| "--check".to_owned()),
     ];
     options.extend(others.into_iter().flatten());
     options.extend(args.files.words());
@@ -125,30 +139,43 @@ fn read_options(expected: &Path) -> Result<Vec<String>, Failed> {
     })
 }
 
-/// The arguments of `pasc run` with the options that an exact file has recorded, unless the user has given others.
+/// What an option sets: `--seed` for `--seed=1`, and `--param=fee` for `--param=fee=3`.
+fn setting_of(option: &str) -> &str {
+    match option.match_indices('=').nth(1) {
+        Some((end, _)) if name_of(option) != "--trace" => &option[..end],
+        _ => name_of(option),
+    }
+}
+
+/// The arguments of `pasc run` with the options that an exact file has recorded. A given option replaces only its own setting, because
+/// a run that silently lacked the others could check much less.
 pub(super) fn completed(args: &RunArgs) -> Result<RunArgs, Failed> {
-    let has_own = options(args).iter().any(|option| option != CHECK);
     // A pipe can be read only once.
-    let Some(expected) = args
-        .expect
-        .as_deref()
-        .filter(|expected| expected.is_file() && !has_own)
-    else {
+    let Some(expected) = args.expect.as_deref().filter(|expected| expected.is_file()) else {
         return Ok(args.clone());
     };
-    let header = header(expected)?;
-    if header.format != FORMAT {
-        return Ok(args.clone());
-    }
-    let recorded = arguments(
-        args.file.as_deref(),
-        &args.trace[0],
-        expected,
-        &header.options,
-    )?;
+    let given = given(args);
+    let mut options = match header(expected) {
+        Ok(header) if header.format == FORMAT => header.options,
+        // Without any option, the user may be relying on those that are lost.
+        Err(failed) if given.is_empty() => return Err(failed),
+        _ => return Ok(args.clone()),
+    };
+    options.retain(|option| {
+        given
+            .iter()
+            .all(|other| setting_of(other) != setting_of(option))
+    });
+    options.extend(given);
+    options.sort_by_key(|option| option == NO_PROGRAM);
+    let recorded = arguments(args.file.as_deref(), &args.trace[0], expected, &options)?;
     Ok(RunArgs {
         file: recorded.file,
-        trace: recorded.trace,
+        trace: if args.traces().count() > 1 {
+            args.trace.clone()
+        } else {
+            recorded.trace
+        },
         own: recorded.own,
         param: recorded.param,
         limit: recorded.limit,
@@ -158,7 +185,7 @@ pub(super) fn completed(args: &RunArgs) -> Result<RunArgs, Failed> {
         timers: recorded.timers,
         until: recorded.until,
         skip_malformed: recorded.skip_malformed,
-        check: recorded.check || args.check,
+        check: recorded.check,
         as_service: recorded.as_service,
         advance: recorded.advance,
         only: recorded.only,

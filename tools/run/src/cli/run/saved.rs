@@ -1,6 +1,6 @@
 //! Runs a trace of a project with the options that its file of expected outputs has recorded, for `pasc test` and for tests in Rust.
 
-use super::{NodeSupport, RunArgs, SavedState, Session, recorded, run_reviewed};
+use super::{Context, NodeSupport, RunArgs, SavedState, recorded, run_reviewed};
 use crate::cli::inspect::InspectArgs;
 use crate::cli::mode::ModeName;
 use crate::coverage::Coverage;
@@ -22,7 +22,7 @@ pub struct SavedTrace<'a> {
 impl SavedTrace<'_> {
     /// Compares the run with its file, or answers the question in `inspect`.
     pub(crate) fn run(&self, review: &Review, inspect: &InspectArgs) -> Result<Code, Failed> {
-        self.run_with(&self.options()?, &self.session(review), &|args| {
+        self.run_with(&self.options()?, &self.context(review), &|args| {
             args.inspect = inspect.clone()
         })
     }
@@ -30,13 +30,13 @@ impl SavedTrace<'_> {
     /// Adds the lines that the trace runs. A build for coverage never decides whether a test passes.
     pub(crate) fn cover(&self, coverage: &RefCell<Coverage>) {
         let review = Review::new(false, false);
-        let session = Session {
+        let context = Context {
             transcript: Some(&RefCell::default()),
             coverage: Some(coverage),
-            ..self.session(&review)
+            ..self.context(&review)
         };
         record(false, || {
-            self.run_with(&self.options()?, &session, &|args| args.coverage.enable())
+            self.run_with(&self.options()?, &context, &|args| args.coverage.enable())
         })
         .0
         .ok();
@@ -51,12 +51,12 @@ impl SavedTrace<'_> {
         } else {
             self.options()?
         };
-        let session = Session {
+        let context = Context {
             effort: Effort::Bounded,
-            ..self.session(review)
+            ..self.context(review)
         };
-        match self.run_with(&options, &session, &|args| args.compare = true)? {
-            Code::Done => self.run_with(&options, &session, &|args| {
+        match self.run_with(&options, &context, &|args| args.compare = true)? {
+            Code::Done => self.run_with(&options, &context, &|args| {
                 args.mode = vec![ModeName::Plain]
             }),
             code => Ok(code),
@@ -67,11 +67,11 @@ impl SavedTrace<'_> {
     pub fn transcript(&self, options: &[String]) -> Result<String, Failed> {
         let transcript = RefCell::default();
         let review = Review::of_project(false, false, String::new());
-        let session = Session {
+        let context = Context {
             transcript: Some(&transcript),
-            ..self.session(&review)
+            ..self.context(&review)
         };
-        match record(false, || self.run_with(options, &session, &|_| {})) {
+        match record(false, || self.run_with(options, &context, &|_| {})) {
             (Ok(Code::Done), _) => Ok(transcript.take()),
             (Ok(code), said) => Err(Failed::new(
                 code,
@@ -85,20 +85,20 @@ impl SavedTrace<'_> {
         recorded::options_for(self.trace, self.expected)
     }
 
-    fn session<'a>(&self, review: &'a Review) -> Session<'a> {
-        Session {
+    fn context<'a>(&self, review: &'a Review) -> Context<'a> {
+        Context {
             command: Some(format!(
                 "pasc test {}",
                 quoted(&self.trace.to_string_lossy())
             )),
-            ..Session::new(&NoNode, review)
+            ..Context::new(&NoNode, review)
         }
     }
 
     fn run_with(
         &self,
         options: &[String],
-        session: &Session,
+        context: &Context,
         adjust: &dyn Fn(&mut RunArgs),
     ) -> Result<Code, Failed> {
         pasc_traces::inputs::release(self.expected);
@@ -108,7 +108,7 @@ impl SavedTrace<'_> {
             adjust(&mut args);
             Ok::<_, Failed>(args)
         };
-        run_reviewed([&parse()?, &parse()?], session)
+        run_reviewed([&parse()?, &parse()?], context)
     }
 }
 

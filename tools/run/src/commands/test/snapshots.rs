@@ -14,9 +14,12 @@ use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-/// Whether a path names one trace or one listing, and not a program or a folder.
+/// Whether a path names a trace, a listing or a folder with only traces.
 pub(super) fn is_snapshot(path: &Path) -> bool {
-    !path.is_dir() && (traces::is_trace_name(path) || is_listing_name(path))
+    if path.is_dir() {
+        return !traces::in_folder(path).is_empty();
+    }
+    traces::is_trace_name(path) || is_listing_name(path)
 }
 
 #[derive(Default)]
@@ -36,6 +39,9 @@ impl Snapshots {
         {
             if !is_snapshot(path) {
                 found.traces.extend(traces::below(path)?);
+            } else if path.is_dir() {
+                found.traces.extend(traces::in_folder(path));
+                continue;
             } else if !is_listing_name(path) {
                 found.traces.push(traces::named(path)?);
                 continue;
@@ -157,7 +163,7 @@ fn with_advice(mut failed: Failed, saved: &SavedTrace) -> Failed {
         let [program, trace, expected] = [saved.program, saved.trace, saved.expected]
             .map(|path| quoted(&path.to_string_lossy()));
         failed.text += &format!(
-            "\n   = the trace runs with the options in the first line of {expected}, if any. To replace them, add yours to \
+            "\n   = the trace runs with the options in the first line of {expected}, if any. To remove one, delete it there. To add or change one, give it to \
              `pasc run {program} --trace {trace} --expect {expected} --accept`"
         );
     }

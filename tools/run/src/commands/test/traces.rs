@@ -38,6 +38,17 @@ pub(super) fn below(path: &Path) -> Result<Vec<Trace>, Failed> {
     Ok(traces)
 }
 
+/// The traces in and below a folder that has no programs, such as `traces`.
+pub(super) fn in_folder(path: &Path) -> Vec<Trace> {
+    let has_no_program = path.is_dir() && Found::below(path).is_err();
+    let found = has_no_program
+        .then(|| Found::below(&project_of(&path.join(EXPECTED)).ok()?).ok())
+        .flatten();
+    let (mut traces, _) = record(false, || found.as_ref().map(in_project).unwrap_or_default());
+    traces.retain(|trace| canonical(folder_of(&trace.file)).starts_with(canonical(path)));
+    traces
+}
+
 /// A source file can have any name, so a text file counts as a trace only if it has expected outputs.
 pub(super) fn is_trace_name(path: &Path) -> bool {
     let has_expected = || {
@@ -114,7 +125,7 @@ fn project_of(trace: &Path) -> Result<PathBuf, Failed> {
     folders.find(has_program).ok_or_else(|| no_program(trace))
 }
 
-/// Expected outputs without a trace are a test too, which fails.
+/// Expected outputs without a trace are a test too, which fails. They come first, because they explain why a renamed trace has none.
 fn in_project(found: &Found) -> Vec<Trace> {
     let programs = Vec::from_iter(listing::programs_of(found));
     let traces = find(&found.recordings)
@@ -131,15 +142,24 @@ fn in_project(found: &Found) -> Vec<Trace> {
         .filter(|file| name(file).ends_with(EXPECTED))
     {
         if traces.iter().all(|trace| trace.expected != *file) {
+            let options = options_for(file, file).unwrap_or_default().join(" ");
+            let reason = if options.is_empty() {
+                options
+            } else {
+                format!(" to keep its options ({options})")
+            };
             let text = format!(
-                "{}: no trace belongs to it; rename it after its trace, or delete it",
+                "{}: no trace belongs to it; rename it after its trace{reason}, or delete it",
                 file.display()
             );
-            traces.push(Trace {
-                file: file.clone(),
-                expected: file.clone(),
-                program: Err(Failed::new(Code::Found, text)),
-            });
+            traces.insert(
+                0,
+                Trace {
+                    file: file.clone(),
+                    expected: file.clone(),
+                    program: Err(Failed::new(Code::Found, text)),
+                },
+            );
         }
     }
     traces
@@ -160,12 +180,13 @@ fn program_of(trace: &Path, programs: &[PathBuf]) -> Result<PathBuf, Failed> {
         ) {
             ([], _) => {}
             ([program], _) | (_, Some(program)) => return Ok((*program).clone()),
-            ([first, ..], None) => {
+            (_, None) => {
+                let names =
+                    Vec::from_iter(near.iter().map(|program| format!("`{}.`", stem(program))))
+                        .join(" or ");
                 return Err(Failed::usage(format!(
-                    "{}: several programs are near it; start its name with that of its program, as in `{}.{}`",
-                    trace.display(),
-                    stem(first),
-                    name(trace)
+                    "{}: several programs are near it; put {names} in front of its name, and of that of its expected outputs",
+                    trace.display()
                 )));
             }
         }

@@ -1,5 +1,6 @@
 //! Explains one input: which handler ran, its source lines, what it changed and what it sent.
 
+use super::MAX_LINES;
 use crate::literal::{literal, text};
 use crate::process::{Process, ended};
 use crate::run::side::Side;
@@ -16,9 +17,6 @@ use pasc_vm::process::{Failure, Handled};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::{Program, Value};
 use std::collections::BTreeMap;
-
-/// The most lines of a section.
-const MAX_LINES: usize = 200;
 
 enum Outcome {
     Done(HandlerId, Vec<Vec<u8>>),
@@ -71,7 +69,7 @@ impl Explanation {
         let program = side.whose().program;
         let mut out = format!(
             "{}: {}\ninput {}, at ",
-            side.place(),
+            side.place_without_time(),
             side.input_text(),
             side.counts.inputs
         );

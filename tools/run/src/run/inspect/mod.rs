@@ -6,7 +6,7 @@ mod explanation;
 mod watch;
 
 use super::side::Side;
-use crate::process::Process;
+use crate::process::{Process, Subject};
 use explanation::Explanation;
 use pasc_console::exit::Failed;
 use pasc_console::report::{count_grouped, say};
@@ -17,6 +17,8 @@ use watch::Watch;
 
 /// The most inputs that one line of a trace gets explained.
 const MAX_EXPLAINED: u64 = 100;
+/// The most source lines, changes or messages that are shown of one input.
+const MAX_LINES: usize = 200;
 
 /// What a run is asked.
 #[derive(Clone, PartialEq)]
@@ -60,17 +62,24 @@ pub(super) struct Inspector<'a> {
     pub(super) is_done: bool,
     /// Of the input that is running.
     explanation: Option<Explanation>,
-    watch: Watch,
+    /// With the index of its process.
+    watch: Option<(usize, Watch<'a>)>,
 }
 
 impl<'a> Inspector<'a> {
-    pub(super) fn new(question: &'a Question) -> Inspector<'a> {
+    pub(super) fn new(question: &'a Question, subjects: &[Subject]) -> Inspector<'a> {
         Inspector {
             question,
             found: 0,
             is_done: false,
             explanation: None,
-            watch: Watch::default(),
+            watch: match question {
+                Question::Explain(_) => None,
+                Question::Changes(process, path) => Some((
+                    *process,
+                    Watch::new(path, subjects[*process].options.limits),
+                )),
+            },
         }
     }
 
@@ -79,9 +88,9 @@ impl<'a> Inspector<'a> {
         &mut self,
         machines: &mut [Box<dyn Process<'p> + 'p>],
     ) -> Result<String, Failed> {
-        match self.question {
-            Question::Explain(_) => Ok(String::new()),
-            Question::Changes(process, path) => self.watch.begin(machines[*process].as_mut(), path),
+        match &mut self.watch {
+            Some((process, watch)) => watch.begin(machines[*process].as_mut()),
+            None => Ok(String::new()),
         }
     }
 
@@ -109,15 +118,22 @@ impl<'a> Inspector<'a> {
         side: &Side,
         machine: &mut (dyn Process<'p> + 'p),
     ) -> Result<String, Failed> {
-        match (self.question, self.explanation.take()) {
+        match (&mut self.watch, self.explanation.take()) {
             (_, Some(explanation)) => {
                 let gap = if self.found > 1 { "\n" } else { "" };
                 Ok(gap.to_owned() + &explanation.text(side, machine)?)
             }
-            (Question::Changes(process, path), _) if *process == side.input.process => {
-                let text = self.watch.changes(side, machine, path)?;
-                self.found += u64::from(!text.is_empty());
-                Ok(text)
+            (Some((process, watch)), _) if *process == side.input.process => {
+                let changes = watch.changes(machine)?;
+                self.found += u64::from(!changes.is_empty());
+                let left_out = changes.len().saturating_sub(MAX_LINES);
+                let lines = changes.iter().take(MAX_LINES).map(ToString::to_string);
+                let lines = lines.chain((left_out > 0).then(|| format!("… and {left_out} more")));
+                Ok(lines
+                    .map(|line| {
+                        format!("{}: {line}, by {}\n", side.cause().place, side.input_text())
+                    })
+                    .collect())
             }
             _ => Ok(String::new()),
         }

@@ -68,7 +68,7 @@ impl Side<'_> {
             Content::Start => "start".to_owned(),
             Content::Timer(timer, key) => {
                 let timer = &program.timers[timer.0 as usize];
-                let name = format!("timer {}", timer.name);
+                let name = format!("{}{}", state::TIMER, timer.name);
                 match wire::decode_value(&program.types, timer.key, key) {
                     Some(key) => state::timer_name(&name, &program.types, timer.key, &key),
                     None => name,
@@ -150,6 +150,18 @@ impl Side<'_> {
         }
         line.truncate(line.len() - ", ".len());
         (kind, line + "}}")
+    }
+
+    /// Like [`Side::place`], for a text that gives the time itself.
+    pub(in crate::run) fn place_without_time(&self) -> String {
+        let mut place = self.parser.place();
+        if self.input.fired_until.is_some() {
+            place += &format!(": {} it", self.preposition());
+        }
+        if self.members.len() > 1 {
+            place.extend([": ", self.whose().own]);
+        }
+        place
     }
 
     /// Where several records share a line, only the number of an input tells them apart.

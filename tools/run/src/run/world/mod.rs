@@ -82,7 +82,12 @@ impl<'a> World<'a> {
         snapshot: Option<Snapshot<'a>>,
     ) -> World<'a> {
         World {
-            inspector: sides[0].plan.job.question.as_ref().map(Inspector::new),
+            inspector: sides[0]
+                .plan
+                .job
+                .question
+                .as_ref()
+                .map(|question| Inspector::new(question, &sides[0].plan.subjects)),
             checked: invariants::Checked::default(),
             effort,
             sides,

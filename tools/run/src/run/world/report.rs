@@ -52,6 +52,16 @@ impl World<'_> {
             .iter()
             .any(|member| member.has_stopped);
         if let Some(snapshot) = self.snapshot.take() {
+            if let Some(until) = self.sides[0]
+                .plan
+                .settings
+                .until
+                .filter(|until| self.sides[0].counts.inputs >= *until)
+            {
+                say(format!(
+                    "note: `--until {until}` has ended the run, so later inputs are not checked"
+                ));
+            }
             let is_cut_off =
                 !is_believed || !failures.is_empty() || has_stopped && snapshot.may_accept();
             match snapshot.finish(is_cut_off) {

@@ -1,0 +1,175 @@
+//! Carries out a run whose arguments are complete: once for each mode, with its comparison and its coverage.
+
+use super::{NodeSupport, RunArgs, plan, recorded};
+use crate::cli::mode::ModeName;
+use crate::coverage::Coverage;
+use crate::load;
+use crate::process::Subject;
+use crate::run::Snapshots;
+use pasc_compare::{Builds, Effort};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::report::{record, say};
+use pasc_console::review::Review;
+use pasc_vm::extension::observer;
+use pasc_vm::natives::Native;
+use std::cell::RefCell;
+use std::path::Path;
+
+/// What a run gets from its caller, besides the arguments.
+pub(super) struct Context<'a> {
+    pub(super) node: &'a dyn NodeSupport,
+    pub(super) review: &'a Review,
+    /// Of `--compare`. With a bounded effort, a program without an unoptimised build is not compared.
+    pub(super) effort: Effort,
+    /// See [`Snapshots`].
+    pub(super) command: Option<String>,
+    pub(super) transcript: Option<&'a RefCell<String>>,
+    /// Gets the lines that ran, instead of a report.
+    pub(super) coverage: Option<&'a RefCell<Coverage>>,
+}
+
+impl<'a> Context<'a> {
+    pub(super) fn new(node: &'a dyn NodeSupport, review: &'a Review) -> Context<'a> {
+        Context {
+            node,
+            review,
+            effort: Effort::Unbounded,
+            command: None,
+            transcript: None,
+            coverage: None,
+        }
+    }
+}
+
+pub(super) fn run_reviewed(both: [&RunArgs; 2], context: &Context) -> Result<Code, Failed> {
+    let [args, _] = both;
+    if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
+        let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
+        return Err(Failed::usage(text));
+    }
+    if let Some(conflict) = args.conflict() {
+        return Err(Failed::usage(conflict));
+    }
+    if args.two_cores {
+        context.node.use_two_cores()?;
+    }
+    load::keep_debug();
+    if let [mode] = args.mode[..] {
+        return run_in(mode, both, context);
+    }
+    if args.traces().any(|trace| {
+        trace.as_os_str() == "-" || trace.metadata().is_ok_and(|found| !found.is_file())
+    }) {
+        return Err(Failed::usage(
+            "each `--mode` reads the trace again, so it must be a regular file",
+        ));
+    }
+    let mut result = Code::Done;
+    for &mode in &args.mode {
+        say(format!("== {}", mode.label()));
+        let code = run_in(mode, both, context)?;
+        if result == Code::Done {
+            result = code;
+        }
+    }
+    Ok(result)
+}
+
+fn run_in(mode: ModeName, both: [&RunArgs; 2], context: &Context) -> Result<Code, Failed> {
+    let [args, _] = both;
+    let snapshots = Snapshots {
+        review: context.review,
+        options: recorded::options(args),
+        command: context.command.clone(),
+        transcript: context.transcript,
+    };
+    let mut plans = plan::both(both, mode, context.review)?;
+    let state = plan::resume(both, &mut plans, context.node)?;
+    let subjects = &plans[0].subjects;
+    let unoptimised = unoptimised_builds(args, subjects, context.effort)?;
+    let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
+        Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
+    });
+    let builds = match builds.collect::<Result<Vec<_>, _>>() {
+        Err(_) if context.effort == Effort::Bounded => Vec::new(),
+        builds => builds?,
+    };
+    if args.compare && builds.is_empty() {
+        say("note: the program has no unoptimised build to compare with");
+    }
+    let covered = subjects
+        .first()
+        .map(|it| &it.program)
+        .filter(|_| args.coverage.is_wanted());
+    if covered.is_some_and(|first| {
+        !first.calls(Native::Reach) || subjects.iter().any(|it| it.program != *first)
+    }) {
+        return Err(Failed::usage(
+            "coverage needs the source of a program with handlers, and all processes must run that program",
+        ));
+    }
+    let (code, observed) = observer::collect(|| {
+        crate::run::run_from(state, &plans, (&builds, context.effort), &snapshots)
+    });
+    if let Some(program) = covered.filter(|_| code.is_ok()) {
+        let own = RefCell::default();
+        context
+            .coverage
+            .unwrap_or(&own)
+            .borrow_mut()
+            .add(program, &observed.reached);
+        if context.coverage.is_none() {
+            args.coverage.report(&own.borrow())?;
+        }
+    }
+    drop(builds);
+    if matches!(code, Ok(Code::Found))
+        && !context.review.may_accept()
+        && may_expect_released_layout(args, subjects, context.effort)
+    {
+        say(
+            "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
+        );
+        plans
+            .iter_mut()
+            .flat_map(|plan| &mut plan.subjects)
+            .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
+        return crate::run::run_from(None, &plans, (&[], context.effort), &snapshots);
+    }
+    code
+}
+
+fn unoptimised_builds(
+    args: &RunArgs,
+    subjects: &[Subject],
+    effort: Effort,
+) -> Result<Vec<pasc_vm::Program>, Failed> {
+    let files = plan::files(args)?;
+    let compared = files.iter().zip(subjects).filter(|_| args.compare);
+    let compile = || {
+        compared
+            .map(|((_, path), subject)| load::unoptimised(path, &subject.program))
+            .collect()
+    };
+    match effort {
+        Effort::Unbounded => compile(),
+        Effort::Bounded => record(false, compile).0.or(Ok(Vec::new())),
+    }
+}
+
+/// Outputs that were saved with an earlier release must keep passing. The trace has to be read twice for that.
+fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject], effort: Effort) -> bool {
+    let measures =
+        |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
+    let checks_more = args.compare && effort == Effort::Unbounded
+        || args.check
+        || args.from.is_some()
+        || !args.flip.is_empty();
+    let is_loose = |file: &Path| {
+        file.is_file() && recorded::header(file).is_ok_and(|header| !header.is_exact())
+    };
+    args.expect.as_deref().is_some_and(is_loose)
+        && args.traces().all(|trace| trace.is_file())
+        && !checks_more
+        && subjects.iter().any(measures)
+}
