@@ -52,6 +52,10 @@ fn an_explanation_says_why_nothing_happened() {
         &project.expect("run bank.pasc --trace trace.jsonl --explain 6", 2),
         "names no input",
     );
+    assert_has(
+        &project.expect("run bank.pasc --trace trace.jsonl --explain 1 --state", 2),
+        "print only their answer",
+    );
 }
 
 #[test]

@@ -98,7 +98,7 @@ impl<'a> Snapshot<'a> {
 
     /// Chooses the comparison by the header of the file.
     fn read(&mut self, path: &Path, processes: Vec<Whose<'a>>) -> Result<(), Failed> {
-        let name = &self.name;
+        let name = &self.name.clone();
         let may_accept = self.settings.review.may_accept();
         if may_accept && !path.is_file() {
             return Err(Failed::usage(format!(
@@ -109,27 +109,17 @@ impl<'a> Snapshot<'a> {
         let header = match source.header().cloned() {
             Ok(header) => header,
             Err(problem) if may_accept && resembles_snapshot(path) => {
-                Header::salvage(path).map_or(Ok(()), |header| refuse_newer(name, &header))?;
+                Header::salvage(path).map_or(Ok(()), |header| self.check_header(&header))?;
                 self.other_change = Some(format!("is damaged: {problem}"));
                 return Ok(());
             }
             Err(problem) => return Err(damaged(problem, !may_accept)),
         };
-        refuse_newer(name, &header)?;
+        self.check_header(&header)?;
         if may_accept && source.holds_inputs() {
             return Err(Failed::usage(format!(
                 "{name}: this is a trace, which `--accept` would overwrite; name a file of expected outputs"
             )));
-        }
-        if header.options != self.settings.options {
-            let remark = if header.is_exact() {
-                ""
-            } else {
-                "; `pasc run` ignores those of a file in this older format, and `pasc test` keeps them"
-            };
-            self.other_options =
-                (!header.options.is_empty()).then(|| header.options.join(" ") + remark);
-            self.other_change = may_accept.then(|| "records other options".to_owned());
         }
         self.comparison = if header.is_exact() {
             Comparison::Exact(Box::new(Exact::new(source, processes)))
@@ -139,6 +129,32 @@ impl<'a> Snapshot<'a> {
             });
             Comparison::Loose(Box::new(Loose::new(source, processes)), None)
         };
+        Ok(())
+    }
+
+    /// Refuses a newer format, and notes options that are not those of this run.
+    fn check_header(&mut self, header: &Header) -> Result<(), Failed> {
+        if header.format > FORMAT {
+            let problem = format!(
+                "its format is {}, and this version of pasc knows only {FORMAT}; use a newer pasc",
+                header.format
+            );
+            return Err(Failed::file(&self.name, problem));
+        }
+        if header.options != self.settings.options {
+            let remark = if header.is_exact() {
+                ""
+            } else {
+                "; `pasc run` ignores those of a file in this older format, and `pasc test` keeps them"
+            };
+            self.other_options =
+                (!header.options.is_empty()).then(|| header.options.join(" ") + remark);
+            self.other_change = self
+                .settings
+                .review
+                .may_accept()
+                .then(|| "records other options".to_owned());
+        }
         Ok(())
     }
 
@@ -352,18 +368,6 @@ impl<'a> Snapshot<'a> {
             Some(command) => format!("`{command} {option} {}`", quoted(value)),
             None => format!("`{option} {}`", quoted(value)),
         }
-    }
-}
-
-fn refuse_newer(name: &str, header: &Header) -> Result<(), Failed> {
-    match header.format {
-        ..=FORMAT => Ok(()),
-        format => Err(Failed::file(
-            name,
-            format!(
-                "its format is {format}, and this version of pasc knows only {FORMAT}; use a newer pasc"
-            ),
-        )),
     }
 }
 

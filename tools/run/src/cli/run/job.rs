@@ -80,6 +80,11 @@ impl RunArgs {
             file.extension()
                 .is_some_and(|extension| extension == "pasc" || extension == "pascb")
         };
+        let prints_more = self.output != Format::Jsonl
+            || self.checksums
+            || self.state.is_some()
+            || self.stats.is_some()
+            || self.coverage.is_wanted();
         if self.more.iter().any(is_program) {
             Some(
                 "name one program, in front of the files to read; `--process ADDRESS=PROGRAM` adds another",
@@ -99,15 +104,9 @@ impl RunArgs {
             Some(
                 "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`",
             )
-        } else if self.inspect.is_given()
-            && (self.accept
-                || self.checksums
-                || is_csv
-                || self.coverage.is_wanted()
-                || self.compare)
-        {
+        } else if self.inspect.is_given() && (self.accept || self.compare || prints_more) {
             Some(
-                "`--explain` and `--changes` print their answer instead of the outputs; leave out `--accept`, `--checksums`, `--output`, `--coverage` and `--compare`",
+                "`--explain` and `--changes` print only their answer; leave out `--accept`, `--compare`, and the options that choose or add output",
             )
         } else if self.checksums && self.output == Format::Frames {
             Some(
