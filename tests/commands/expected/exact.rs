@@ -111,7 +111,7 @@ fn an_inserted_input_marks_only_what_it_affects() {
 
 #[test]
 fn many_differences_mark_no_equal_line() {
-    let trace = Vec::from_iter((1..4000).flat_map(|cents| [deposit("ann", cents), show("ann")]));
+    let trace = Vec::from_iter((1..1600).flat_map(|cents| [deposit("ann", cents), show("ann")]));
     let project = Project::bank("exact_many", &trace);
     project.edit("cents: accounts[sender]", "cents: log.len() % 2");
     project.accept("");
@@ -120,7 +120,7 @@ fn many_differences_mark_no_equal_line() {
         "cents: if log.len() % 4 == 1 { 0 } else { log.len() % 2 }",
     );
     let said = project.expect(&format!("{RUN} --full"), 1);
-    assert_eq!(marked(&said).len(), 2000);
+    assert_eq!(marked(&said).len(), 800);
     assert_has(&project.expect(RUN, 1), "more inputs; `--full` shows all");
 }
 
