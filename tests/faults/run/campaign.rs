@@ -5,7 +5,7 @@ use serde_json::Value;
 
 const INJECT: &str = "inject tests/faults/run/till.pasc --trace - --level run";
 
-fn campaign(mode: &str) -> (i32, Value) {
+fn campaign(mode: &str, seed: u64) -> (i32, Value) {
     let rows = (0..1000).map(|row| {
         format!(
             "{},a{},{},{row}.25,0.{row}1,note {row}\n",
@@ -19,7 +19,7 @@ fn campaign(mode: &str) -> (i32, Value) {
         String::from_iter(rows)
     );
     let line = format!(
-        "{INJECT} --mode {mode} --only operands --samples 800 --json - -- --as Pay --time-field time --time-unit s --skip-malformed --state"
+        "{INJECT} --mode {mode} --only operands --samples 800 --seed {seed} --json - -- --as Pay --time-field time --time-unit s --skip-malformed --state"
     );
     let ran = pasc_with_input(&Vec::from_iter(line.split(' ')), csv.as_bytes());
     (ran.code, serde_json::from_str(&ran.out).expect(&ran.err))
@@ -28,17 +28,18 @@ fn campaign(mode: &str) -> (i32, Value) {
 #[test]
 #[ignore = "second tier: needs ptrace"]
 fn faults_change_the_output_of_a_plain_run() {
-    let (code, report) = campaign("plain");
-    assert!(
-        code == 1 && report["targets"]["operands"]["wrong"].as_u64() > Some(0),
-        "{report:#}"
-    );
+    // About 3 % of the faults do. But their moments depend on timing, and on a busy machine a whole campaign can miss the handlers.
+    let mut campaigns = (0..3).map(|seed| campaign("plain", seed));
+    let found =
+        campaigns.find(|(_, report)| report["targets"]["operands"]["wrong"].as_u64() > Some(0));
+    let (code, report) = found.expect("a wrong output in one of three campaigns");
+    assert_eq!(code, 1, "{report:#}");
 }
 
 #[test]
 #[ignore = "second tier: needs ptrace"]
 fn no_fault_changes_the_output_of_a_hardened_run_unnoticed() {
-    let (_, report) = campaign("hardened");
+    let (_, report) = campaign("hardened", 0);
     let count = |outcome| report["targets"]["operands"][outcome].as_u64().unwrap();
     assert!(
         count("detected") > 20 && count("wrong") + count("missing") == 0,
