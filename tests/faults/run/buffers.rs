@@ -47,8 +47,17 @@ fn run(name: &str, format: &str, happens: impl FnOnce(&Child, &str)) -> Output {
     child.wait_with_output().unwrap()
 }
 
-/// Flips each copy of a text in turn. One on each side must be in use.
+/// No flip of a text may do harm, and one copy on each side must be in use.
+///
+/// Each copy is flipped in a run of its own, and the layout of the heap depends on how the compiler's threads take turns. So a sweep
+/// can hit one copy twice, and miss another.
 fn check_every_copy(name: &str, format: &str, needle: &str) {
+    let hits_both_sides = (0..5).any(|_| count_detected_flips(name, format, needle) >= 2);
+    assert!(hits_both_sides, "{needle}");
+}
+
+/// Flips each copy of a text in turn.
+fn count_detected_flips(name: &str, format: &str, needle: &str) -> usize {
     let right = run(name, format, |_, _| {}).stdout;
     let mut detected = 0;
     for copy in 0.. {
@@ -69,7 +78,7 @@ fn check_every_copy(name: &str, format: &str, needle: &str) {
             break;
         }
     }
-    assert!(detected >= 2, "{needle}: {detected}");
+    detected
 }
 
 #[test]

@@ -8,18 +8,25 @@ mod constants;
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;
+use std::path::{Path, PathBuf};
 use std::process::Child;
 use std::time::Duration;
 
-/// Waits until the process does nothing, because it waits for its input or for its reader.
+/// Waits until the process does nothing, because it waits for its input or for its reader. All threads must sleep: the main one also
+/// does while it waits for the compiler's second thread.
 fn wait_until_blocked(child: &Child) {
+    let state = |thread: &Path| {
+        let stat = std::fs::read_to_string(thread.join("stat")).ok()?;
+        stat.rsplit(") ").next()?.chars().next()
+    };
+    let process = PathBuf::from(format!("/proc/{}", child.id()));
     let mut quiet = 0;
     while quiet < 20 {
         std::thread::sleep(Duration::from_millis(10));
-        let stat = std::fs::read_to_string(format!("/proc/{}/stat", child.id())).unwrap();
-        let state = stat.rsplit(") ").next().unwrap();
-        assert!(!state.starts_with('Z'), "the run has ended");
-        quiet = if state.starts_with('S') { quiet + 1 } else { 0 };
+        assert_ne!(state(&process), Some('Z'), "the run has ended");
+        let mut threads = std::fs::read_dir(process.join("task")).unwrap().flatten();
+        let sleeps = threads.all(|thread| state(&thread.path()) == Some('S'));
+        quiet = if sleeps { quiet + 1 } else { 0 };
     }
 }
 

@@ -131,6 +131,7 @@ mod tests {
             stdout: stdout.into(),
             stderr: String::new(),
             took: Default::default(),
+            processor_time: Default::default(),
         }
     }
 

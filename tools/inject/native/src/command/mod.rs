@@ -122,9 +122,12 @@ impl<'s> Worker<'s> {
                 flip::inject(process, target, random)
             })?;
             // These factors balance when one fault in eleven comes too late, so the end of a run is covered too.
+            let factor = if flipped.is_ok() { 1.005 } else { 0.95 };
+            // On a busy computer, this thread often wakes too late whatever the delay. That must not crowd all faults into the start.
             self.horizon = self
                 .horizon
-                .mul_f64(if flipped.is_ok() { 1.005 } else { 0.95 });
+                .mul_f64(factor)
+                .max(self.reference.processor_time);
             match flipped {
                 Ok(fault) => {
                     let outcome = judge::outcome(&self.reference, &ended);

@@ -1,13 +1,18 @@
 //! Starts the command in the sandbox, and collects what it prints.
 
-#![allow(unsafe_code, reason = "limits are set between `fork` and `exec`")]
+#![allow(
+    unsafe_code,
+    reason = "limits are set between `fork` and `exec`, and nix has no `wait4`"
+)]
 
 use super::Settings;
 use crate::error::NativeError;
 use crate::host::{sandbox, system};
+use nix::errno::Errno;
+use nix::libc;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::resource::{Resource, setrlimit};
-use nix::sys::wait::{WaitStatus, waitpid};
+use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
 use seccompiler::BpfProgram;
 use std::fs::File;
@@ -32,13 +37,26 @@ pub(super) struct Launcher<'s> {
 pub(super) struct Process {
     pub(super) id: Pid,
     end: Option<WaitStatus>,
+    /// Known once it has ended.
+    processor_time: Duration,
 }
 
 impl Process {
     /// Waits for its next stop, or for its end.
     pub(super) fn wait(&mut self) -> nix::Result<WaitStatus> {
-        let status = self.end.map_or_else(|| waitpid(self.id, None), Ok)?;
+        if let Some(status) = self.end {
+            return Ok(status);
+        }
+        let mut raw = 0;
+        // SAFETY: the structure has only integers, for which zero is valid.
+        let mut usage: libc::rusage = unsafe { std::mem::zeroed() };
+        // SAFETY: both pointers are valid for the kernel to write to.
+        Errno::result(unsafe { libc::wait4(self.id.as_raw(), &raw mut raw, 0, &raw mut usage) })?;
+        let status = WaitStatus::from_raw(self.id, raw)?;
         if let WaitStatus::Exited(..) | WaitStatus::Signaled(..) = status {
+            let times = [usage.ru_utime, usage.ru_stime];
+            let micros = times.map(|time| time.tv_sec * 1_000_000 + time.tv_usec);
+            self.processor_time = Duration::from_micros((micros[0] + micros[1]).cast_unsigned());
             self.end = Some(status);
         }
         Ok(status)
@@ -51,6 +69,7 @@ pub(super) struct Ended {
     /// Only for reports.
     pub(super) stderr: String,
     pub(super) took: Duration,
+    pub(super) processor_time: Duration,
 }
 
 impl Ended {
@@ -138,6 +157,7 @@ impl<'s> Launcher<'s> {
         let mut process = Process {
             id: Pid::from_raw(child.id().cast_signed()),
             end: None,
+            processor_time: Duration::ZERO,
         };
         let (result, status) = std::thread::scope(|scope| {
             if let (Some(input), Some(mut to), Some(from)) =
@@ -151,6 +171,7 @@ impl<'s> Launcher<'s> {
         });
         let ended = Ended {
             took: started.elapsed(),
+            processor_time: process.processor_time,
             status: status?,
             stdout: contents(stdout)?,
             stderr: String::from_utf8_lossy(&contents(stderr)?).into_owned(),
