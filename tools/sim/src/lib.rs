@@ -11,6 +11,8 @@ pub mod cluster;
 #[doc(hidden)]
 mod computer;
 pub mod config;
+mod judge;
+mod label;
 pub mod live;
 mod locks;
 pub mod log;

@@ -3,7 +3,6 @@
 //! In: the file's content and a program for each kind. Out: a [`Cluster`] in which every name was
 //! found, or a sentence that says which was not.
 
-pub(crate) mod label;
 mod resolve;
 pub(crate) mod template;
 
@@ -148,6 +147,12 @@ pub(crate) struct AgreeOf {
     pub(crate) when: When,
 }
 
+impl AgreeOf {
+    pub(crate) fn applies(&self, now: When) -> bool {
+        self.when != When::End || now == When::End
+    }
+}
+
 /// `checks.sessions`, with its names resolved.
 pub(crate) struct SessionsOf {
     pub(crate) server: usize,
@@ -276,6 +281,21 @@ impl Cluster {
         }
         let types = &self.kinds[message.kind].program.types;
         message.at(types, &message.decode(types, frame.body)?, path)
+    }
+
+    /// A message as people read it.
+    pub(crate) fn label(&self, bytes: &[u8]) -> String {
+        let frame = Frame::parse(bytes);
+        frame.map_or_else(
+            |_| "a damaged frame".to_owned(),
+            |frame| self.label_of(&frame),
+        )
+    }
+
+    pub(crate) fn label_of(&self, frame: &Frame) -> String {
+        let mut kinds = self.kinds.iter();
+        let label = kinds.find_map(|kind| crate::label::of_program(&kind.program, frame));
+        label.unwrap_or_else(|| "an unknown message".to_owned())
     }
 
     /// The kind of a process.

@@ -15,7 +15,7 @@ pub(crate) use states::States;
 
 pub(crate) use crate::locks::lock;
 use crate::random::Random;
-use crate::service::trail::Sample;
+use crate::service::sample::Sample;
 use jobs::Spawned;
 use pasc_core::system::{Bell, Level, System, Task, Work};
 use pasc_host::machine::Machine;

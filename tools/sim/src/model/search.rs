@@ -59,7 +59,7 @@ impl Network {
     fn departure(&self, id: u32) -> Entry {
         let tables = self.tables();
         let message = &tables.messages[id as usize];
-        let mut label = crate::cluster::label::message(&self.cluster, &message.frame);
+        let mut label = self.cluster.label(&message.frame);
         let sender = self.cluster.directory.get(&message.from).copied();
         if sender.is_none() {
             label += &format!(" from {}", message.from);

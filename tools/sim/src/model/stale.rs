@@ -100,10 +100,7 @@ impl Network {
             Some(rule) => self.refute(rule, "it has an effect"),
             None => {
                 let mut tables = self.tables_mut();
-                let name = crate::cluster::label::message(
-                    &self.cluster,
-                    &tables.messages[id as usize].frame,
-                );
+                let name = self.cluster.label(&tables.messages[id as usize].frame);
                 let text =
                     format!("`model.eager` is wrong: {name} has an effect when it comes again");
                 tables.refuted = Some(text);

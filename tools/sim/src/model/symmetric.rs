@@ -290,7 +290,7 @@ impl Network {
             if step.as_ref() != Some(&expected) {
                 let mut tables = self.tables_mut();
                 let frame = &tables.messages[message as usize].frame;
-                let name = crate::cluster::label::message(&self.cluster, frame);
+                let name = self.cluster.label(frame);
                 let to = tables.parts[before as usize].member;
                 let text = format!(
                     "`model.symmetric` is wrong: {name} has another effect on {} than on the others",

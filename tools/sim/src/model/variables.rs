@@ -30,7 +30,7 @@ impl Network {
         let kept = fields.enumerate();
         let kept = kept.filter(|(index, _)| self.is_told_apart(kind, *index));
         let named = kept.map(|(_, field)| (field.name.as_str(), field.ty));
-        crate::cluster::label::variables(&program.types, named.zip(values))
+        crate::label::variables(&program.types, named.zip(values))
     }
 
     pub(super) fn is_beyond(&self, kind: usize, state: &Value) -> bool {

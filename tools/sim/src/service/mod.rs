@@ -1,12 +1,11 @@
-//! A program as a replicated service: its versions, the settings of its members, and the checks of its answers.
+//! A program as a replicated service: its versions, the settings of its members, and its calls.
 
-pub(crate) mod history;
-pub(crate) mod ledger;
-pub(crate) mod model;
+mod calls;
 mod remarks;
+pub(crate) mod sample;
 mod topic;
-pub(crate) mod trail;
 
+pub(crate) use calls::Request;
 pub use remarks::Remarks;
 pub use topic::Topic;
 

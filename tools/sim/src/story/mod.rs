@@ -8,6 +8,7 @@ mod pairs;
 mod slips;
 
 pub use crate::computer::{Call, Errors};
+pub use crate::judge::Excuse;
 pub use crate::service::Topic;
 pub use command::{BackupForm, Command, DumpForm, Origin, Reach, RestoreForm};
 pub(crate) use pairs::is_last_step;
@@ -16,7 +17,6 @@ pub use pairs::{ACTIONS, count_pairs, count_round};
 use crate::cluster::Cluster;
 use pasc_host::Span;
 use serde::{Deserialize, Serialize};
-use std::collections::BTreeSet;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -96,43 +96,6 @@ pub enum Act {
 }
 
 impl Story {
-    /// Whether no majority of right clocks may be left to tell how long the machines were off, or how old a backup is.
-    pub(crate) fn may_lose_time(&self) -> bool {
-        let steps = |is_wanted: fn(&Act) -> bool| {
-            self.steps.iter().filter(move |step| is_wanted(&step.act))
-        };
-        let wrong = BTreeSet::from_iter(
-            steps(|it| matches!(it, Act::WrongClock { .. })).map(|step| step.node),
-        )
-        .len();
-        let removals = steps(|it| matches!(it, Act::Operator(Command::Remove))).count();
-        let mut gaps = steps(|it| {
-            matches!(
-                it,
-                Act::PowerCut { .. }
-                    | Act::Interrupt {
-                        loses_power: true,
-                        ..
-                    }
-                    | Act::Wipe
-                    | Act::OldCopy
-                    | Act::Damage { .. }
-                    | Act::Operator(
-                        Command::Restore | Command::Rejoin | Command::RestoreAs(_) | Command::Fresh
-                    )
-            )
-        });
-        wrong > 0 && 2 * wrong + removals >= self.members && gaps.next().is_some()
-    }
-
-    /// Whether a member can ever be, or believe that it is, the only one.
-    pub(crate) fn may_leave_one_member(&self) -> bool {
-        let acts = || self.steps.iter().map(|step| &step.act);
-        let removals = acts().filter(|act| matches!(act, Act::Operator(Command::Remove)));
-        removals.count() + 1 >= self.members
-            || acts().any(|act| matches!(act, Act::Operator(Command::WrongList { members: 1 })))
-    }
-
     /// Checks a story from a file. The error is a sentence.
     pub(crate) fn check(&self, cluster: &Cluster) -> Result<(), String> {
         let (nodes, service) = (cluster.served, cluster.service.as_ref());

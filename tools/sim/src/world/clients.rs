@@ -2,7 +2,6 @@
 
 use super::World;
 use super::queue::Event;
-use crate::check::history::{Done, Wrong};
 use crate::client::Client;
 use crate::config::When;
 use crate::log::{Entry, Sort};
@@ -59,15 +58,15 @@ impl World<'_> {
             return Ok(());
         }
         if let Some(place) = client.waits_for() {
-            self.check_progress(place);
+            self.report_repetition(place);
             if self.over {
                 return Ok(());
             }
         }
         let client = &mut self.clients[index];
         // Liveness during a fault shows only under load.
-        let needs_load =
-            self.well.is_none() && self.cluster.config.checks.shortest_deadline().is_some();
+        let needs_load = self.faults.calm_since.is_none()
+            && self.cluster.config.checks.shortest_deadline().is_some();
         if needs_load && !self.ending.asks_finals && self.schedule.operations[index] > 0 {
             client.keep_going();
         }
@@ -148,12 +147,12 @@ impl World<'_> {
     pub(super) fn end_if_done(&mut self) {
         if self.clients.is_empty()
             || !self.clients.iter().all(Client::is_done)
-            || self.well.is_none()
+            || self.faults.calm_since.is_none()
         {
             return;
         }
         // Faults that are still ahead happen first, if something comes for their processes.
-        let ahead = self.faults.has_postponed() || self.hosts.iter().any(|host| host.hit.is_some());
+        let ahead = self.has_postponed_faults() || self.hosts.iter().any(|host| host.hit.is_some());
         let since = *self.ending.idle.get_or_insert(self.time);
         if ahead && !self.ending.asks_finals && self.time < since + MAX_IDLE {
             self.queue.push(self.time + LOOK_AGAIN, Event::Planned);
@@ -180,7 +179,7 @@ impl World<'_> {
             .iter()
             .any(|agree| agree.when == When::End);
         let answered = *self.ending.answered.get_or_insert(self.time);
-        let since = answered.max(self.well.unwrap_or(self.time));
+        let since = answered.max(self.faults.calm_since.unwrap_or(self.time));
         let ends = since + self.cluster.config.checks.settle.0;
         if is_looked_at && self.time < ends {
             self.queue.push(ends, Event::Planned);
@@ -191,30 +190,12 @@ impl World<'_> {
 
     /// Whether the run ended at a given time, before its clients were answered and all had settled.
     pub(super) fn is_cut(&self) -> bool {
-        let ends = self.ending.answered.max(self.well);
+        let ends = self.ending.answered.max(self.faults.calm_since);
         let ends = ends.map(|ends| ends + self.cluster.config.checks.settle.0);
         let has_settled = self.clients.iter().all(Client::is_done)
-            && self.well.is_some()
+            && self.faults.calm_since.is_some()
             && self.ending.answered.is_some()
             && ends <= Some(self.time);
         self.settings.until.is_some() && !self.clients.is_empty() && !has_settled
-    }
-
-    /// Progress: what was asked is answered in time.
-    pub(super) fn check_progress(&mut self, place: usize) {
-        let done: &Done = &self.outcome.history[place];
-        let within = self.cluster.config.checks.progress;
-        if let Some(well) = self.well
-            && self.time > done.asked.max(well) + within.0
-        {
-            let text = format!(
-                "client {} has no answer to `{}`, sent at {:.3} s, though all faults ended at {:.3} s",
-                done.client + 1,
-                done.text(),
-                done.asked as f64 / 1e6,
-                well as f64 / 1e6
-            );
-            self.violate(Wrong::Progress, text);
-        }
     }
 }

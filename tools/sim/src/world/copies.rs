@@ -5,6 +5,7 @@
 
 use super::World;
 use crate::config::Draw;
+use crate::judge::{Event, ProcessEvent};
 use crate::log::Sort;
 use crate::schedule::{Aim, Happening};
 use pasc_core::copy::wire::Ask;
@@ -129,7 +130,7 @@ impl World<'_> {
     /// A process continues with the state of another one, or with its own after a switch.
     pub(super) fn note_copy(&mut self, member: usize, source: Option<&str>) {
         self.hosts[member].reload();
-        self.promises[member].excuse_waiting();
+        self.report(Event::Process(member, ProcessEvent::Replaced));
         if let Some(source) = source {
             let origin = self
                 .cluster

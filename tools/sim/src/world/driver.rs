@@ -1,8 +1,8 @@
 //! Connects the core of a node to the simulated network, and watches every handler that it runs.
 
 use super::World;
-use crate::check::history::Wrong;
 use crate::cluster::{Cluster, MAX_ENDPOINTS};
+use crate::judge::{self, Failure, ProcessEvent};
 use crate::log::{Entry, Sort};
 use pasc_core::copy::CopyFailure;
 use pasc_core::copy::{Connect, Inquiry};
@@ -18,6 +18,7 @@ use pasc_host::control::Event;
 use pasc_host::guard::Damaged;
 use pasc_host::machine::End;
 use pasc_inject::framework::watch;
+use pasc_service::addresses::front_of;
 use pasc_vm::process::Batch;
 
 /// What the driver keeps for one run of a node.
@@ -32,7 +33,7 @@ pub(super) struct Ports {
     pub(super) backup_requests: Vec<BackupRequest>,
     /// For the log: the messages on their way within the node, with their numbers.
     local: Vec<(Vec<u8>, u32)>,
-    pub(super) answers: super::watched::Answers,
+    pub(super) answers: super::faults::Answers,
 }
 
 pub(super) struct Wires<'w, 'c> {
@@ -45,11 +46,6 @@ fn find_node(cluster: &Cluster, peer: &Peer) -> Option<usize> {
     cluster.nodes[..cluster.served]
         .iter()
         .position(|name| *name == peer.name)
-}
-
-/// The address of a service's HTTP server.
-pub(super) fn front_of(service: &str) -> String {
-    pasc_service::addresses::front_of(service)
 }
 
 impl Ports {
@@ -167,10 +163,15 @@ impl Driver for Wires<'_, '_> {
             .iter()
             .find(|it| Some(world.cluster.address(**it).as_bytes()) == header::sender(frame));
         let from = *from.unwrap_or(&members[0]);
-        world.check_promises(from, frame);
+        let sends = ProcessEvent::Sends(header::number(frame));
+        world.report(judge::Event::Process(from, sends));
         match route {
             Route::Front => world.take_answer(self.node, frame),
-            _ => world.send(from, frame, world.time.max(world.busy[self.node])),
+            _ => world.send(
+                from,
+                frame,
+                world.time.max(world.nodes[self.node].busy_until),
+            ),
         }
     }
 
@@ -179,6 +180,7 @@ impl Driver for Wires<'_, '_> {
     fn clients_of(&self, process: usize) -> Vec<usize> {
         let open = self
             .world
+            .streams
             .unread
             .keys()
             .filter(|(member, _)| usize::from(*member) == self.member(process));
@@ -191,6 +193,7 @@ impl Driver for Wires<'_, '_> {
         let _scope = watch::enter_simulator();
         let (process, client) = (connection / MAX_ENDPOINTS, connection % MAX_ENDPOINTS);
         self.world
+            .streams
             .unread
             .remove(&(self.member(process) as u16, client as u16));
         let closed = header::closed(
@@ -257,14 +260,13 @@ impl Driver for Wires<'_, '_> {
                     Event::Alarm => world.count("alarms"),
                     Event::Diverged => {
                         world.count("diverged");
-                        world.check_confinement(self.node, line);
+                        world.report_failure(self.node, Failure::Divergence, line);
                     }
-                    // Without an operator, the run cannot recover.
-                    Event::Misconfigured if world.service.is_none() => world.violate(
-                        Wrong::Errors,
-                        format!("{} is misconfigured: {line}", world.cluster.address(member)),
-                    ),
-                    Event::Notice | Event::Misconfigured => {}
+                    Event::Misconfigured => {
+                        let event = judge::Event::Process(member, ProcessEvent::Misconfigured);
+                        world.report_with(event, &format!(": {line}"));
+                    }
+                    Event::Notice => {}
                 }
             }
             Occurrence::CopyFailed => world.count("failed_copies"),

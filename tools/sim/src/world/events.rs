@@ -57,9 +57,9 @@ impl World<'_> {
         frame: u32,
         bytes: &[u8],
     ) -> Result<(), String> {
-        let id = self.ids.get(frame as usize).copied().unwrap_or(0);
+        let id = self.frames.id(frame);
         let members = self.hosts.len();
-        let [source, target] = [from, to].map(|end| usize::from(self.homes[usize::from(end)]));
+        let [source, target] = [from, to].map(|end| self.cluster.node_of(end.into()));
         let is_process = usize::from(from) < members;
         if is_process && !self.nodes[source].was_running(life, left) {
             self.lose(id, "its sender crashed before it left");

@@ -1,11 +1,10 @@
 //! Runs one input of a process for its node's core: with a planned fault, and with everything that the log and the checks need.
 
 use super::World;
-use super::watched::end_exposure;
-use crate::check::history::Wrong;
-use crate::cluster::label;
+use super::faults::end_exposure;
 use crate::computer::lock;
-use crate::config::ModeName;
+use crate::judge::{Event, Fault, ProcessEvent};
+use crate::label;
 use crate::log::Sort;
 use crate::process::crashed;
 use crate::process::fault::{Effect, Injected, frames};
@@ -36,7 +35,7 @@ impl World<'_> {
             self.notice_unreported_copy(member, hosted);
             self.locate_replica(node, hosted);
         }
-        self.check_founding(member, hosted, input);
+        self.watch_founding(member, hosted, input);
         if self.over {
             return Err(Halt::Corrupted("the run is over".to_owned()));
         }
@@ -64,12 +63,12 @@ impl World<'_> {
             end = End::Stopped("out of memory".to_owned());
         }
         self.record(member, hosted, input, &end, results);
-        self.take_verdicts(member);
+        self.take_comparisons(member);
         if let Some(injected) = self.hosts[member].injected.take() {
             self.note_fault(member, &injected);
         }
         match &end {
-            End::Done => self.check_commit(member, hosted, results)?,
+            End::Done => self.note_commit(member, hosted, results)?,
             End::Unhandled => {}
             End::Refused(refusal) => {
                 self.count("refused");
@@ -83,10 +82,13 @@ impl World<'_> {
 
     fn note_input(&mut self, member: usize, input: &[u8]) {
         let (node, kind) = (self.cluster.node_of(member), self.cluster.kind_of(member));
-        self.busy[node] = self.busy[node].max(self.time) + kind.takes;
-        self.nodes[node].last_input = self.time;
+        let state = &mut self.nodes[node];
+        state.busy_until = state.busy_until.max(self.time) + kind.takes;
+        state.last_input = self.time;
         self.hosts[member].handled += 1;
-        self.promises[member].note_input(input);
+        if let Some(fingerprint) = header::fingerprint(input) {
+            self.report(Event::Process(member, ProcessEvent::Receives(fingerprint)));
+        }
         self.outcome.messages += 1;
         let crc = input.last_chunk().map_or(0, |crc| u32::from_le_bytes(*crc));
         self.outcome.digest =
@@ -100,7 +102,7 @@ impl World<'_> {
             self.at(
                 member,
                 Sort::Host,
-                format!("gets {}", label::message(self.cluster, input)),
+                format!("gets {}", self.cluster.label(input)),
             );
         }
     }
@@ -118,6 +120,7 @@ impl World<'_> {
             .hit
             .filter(|_| !self.is_from_host(member, input))?;
         self.hosts[member].hit = None;
+        self.inject(self.cluster.node_of(member), Fault::Flip);
         if !hosted.is_replica() {
             return Some(draw);
         }
@@ -165,12 +168,9 @@ impl World<'_> {
             Effect::Silent => "asc_silent",
         });
         self.at(member, Sort::Fault, format!("{fault}: {}", effect.name()));
-        if *effect == Effect::Silent && self.cluster.kind_of(member).mode != ModeName::Plain {
-            let text = format!(
-                "{}: after the fault {fault} a wrong message or record left with a valid CRC",
-                self.cluster.address(member)
-            );
-            self.violate(Wrong::Confinement, text);
+        if *effect == Effect::Silent {
+            let event = Event::Process(member, ProcessEvent::Escaped);
+            self.report_with(event, &format!(" after the fault {fault}"));
         }
     }
 
@@ -179,15 +179,12 @@ impl World<'_> {
         // What went wrong, and where.
         let lines: Vec<&str> = text.lines().take(2).map(str::trim).collect();
         self.at(member, Sort::Error, lines.join(" "));
-        if self.cluster.config.checks.errors && !self.hosts[member].is_touched() {
-            self.violate(
-                Wrong::Errors,
-                format!("{}: {text}", self.cluster.address(member)),
-            );
-        }
+        let has_flip = self.hosts[member].is_touched();
+        let event = Event::Process(member, ProcessEvent::HandlerFailed { has_flip });
+        self.report_with(event, &format!(": {text}"));
     }
 
-    fn check_commit(
+    fn note_commit(
         &mut self,
         member: usize,
         hosted: &mut Instance,
@@ -195,20 +192,19 @@ impl World<'_> {
     ) -> Result<(), Halt> {
         let host = &mut self.hosts[member];
         host.epoch = hosted.machine().epoch();
+        let has_records = host.options.records;
         if host.is_synced && self.site.states.is_some() {
-            self.promises[member].note_commit(results);
+            self.report_commit(member, results);
         }
         if hosted.is_replica() {
             self.follow_replica(self.cluster.node_of(member), hosted, results);
-        } else if let Some(states) = self.site.states.as_ref().filter(|_| host.options.records) {
+        } else if let Some(states) = self.site.states.as_ref().filter(|_| has_records) {
             lock(states).add(hosted.machine(), true);
         }
-        match self.hosts[member]
-            .handled
-            .is_multiple_of(self.cluster.config.checks.invariants_every.into())
-        {
-            true => self.check_invariants(member, hosted.machine()),
-            false => Ok(()),
+        let every = self.cluster.config.checks.invariants_every;
+        if self.hosts[member].handled.is_multiple_of(every.into()) {
+            self.run_invariants(member, hosted.machine())?;
         }
+        Ok(())
     }
 }

@@ -74,6 +74,10 @@ impl World<'_> {
         self.nodes[one].listens() && self.nodes[other].listens() && !self.is_parted(one, other)
     }
 
+    pub(super) fn is_parted(&self, one: usize, other: usize) -> bool {
+        self.net.is_cut(one, other) || self.net.is_cut(other, one)
+    }
+
     fn needs_greeting(&self, ends: [usize; 2]) -> bool {
         let is_current = |link: &Link| {
             link.lives == ends.map(|it| self.nodes[it].life())
@@ -155,9 +159,7 @@ impl World<'_> {
                 is_accepted,
             },
         );
-        self.service
-            .as_mut()?
-            .note_contact([from, to], is_accepted, self.time);
+        self.note_contact([from, to], is_accepted);
         Some(())
     }
 

@@ -1,38 +1,30 @@
 //! One run: nodes, clients and links in virtual time. Each node runs the same core as a real one.
 //!
 //! In: a cluster and a schedule. Out: an [`Outcome`], the same for the same schedule. Nothing here knows
-//! the time of day.
+//! the time of day, and nothing here decides what is right: `observe/` tells the [judge](crate::judge) what happens.
 
-mod blame;
-mod checks;
 mod clients;
-mod compare;
 mod copies;
 mod driver;
 mod events;
 mod faults;
 mod handlers;
 mod links;
-mod liveness;
 mod net;
 mod node;
-mod outage;
-mod promises;
+mod observe;
 mod queue;
-mod restore;
 mod sending;
 mod service;
 mod shell;
 mod start;
-mod steps;
 mod stream;
-mod twins;
-mod watched;
 
-use crate::check::history::{Outcome, Violation, Wrong};
+use crate::check::history::Outcome;
 use crate::client::Client;
 use crate::cluster::Cluster;
 use crate::computer::{Computer, Site};
+use crate::judge::Judge;
 use crate::log::{Entry, Log, Sort};
 use crate::process::Process;
 use crate::process::fault::Pair;
@@ -43,7 +35,7 @@ use net::Net;
 use pasc_compare::Builds;
 use pasc_vm::verify::Verified;
 use queue::{Event, Frames, Queue};
-use std::collections::{BTreeMap, HashMap};
+use std::collections::HashMap;
 use std::sync::{Arc, Mutex};
 
 /// Messages of a run, before it is undecided: a part that is always allowed, and so many an operation.
@@ -144,63 +136,35 @@ struct World<'c> {
     schedule: &'c Schedule,
     story: &'c Story,
     settings: Settings,
+    time: u64,
+    queue: Queue,
+    chance: Random,
+    /// Whether the run is over.
+    over: bool,
+
+    nodes: Vec<node::Node>,
     hosts: Vec<Process<'c>>,
     clients: Vec<Client>,
-    net: Net,
-    queue: Queue,
-    frames: Frames,
-    directory: HashMap<&'c [u8], u16>,
-    /// The node of each endpoint.
-    homes: Vec<u16>,
-    nodes: Vec<node::Node>,
+    ending: clients::Ending,
     site: Arc<Site>,
     /// The computer on which the operator keeps a backup and a dump.
     operator: Arc<Mutex<Computer>>,
-    /// By process. They are kept in the same runs as the states.
-    promises: Vec<promises::Promises>,
-    links: links::Links,
     /// Present in the run of a service.
     service: Option<Box<service::Served<'c>>>,
-    /// Outages that have begun and not ended, by their index in the schedule.
-    outages: BTreeMap<usize, outage::Active>,
-    /// Those among them that are restores, until the nodes stop.
-    restores: BTreeMap<usize, restore::Restoring>,
-    plot: steps::Plot,
-    /// By the node that each claims to be.
-    twins: std::collections::BTreeMap<usize, twins::Twin>,
-    mail: copies::Mailbox,
-    /// When a crash, partition or outage last began or ended.
-    changed: u64,
-    liveness: liveness::Liveness,
-    /// For each process and client, the bytes that have arrived but are not handed over yet.
-    unread: BTreeMap<(u16, u16), Vec<u8>>,
-    splits: Random,
-    /// Until when the processor of each node is busy.
-    busy: Vec<u64>,
-    time: u64,
-    chance: Random,
-    outcome: Outcome,
-    /// Everything that happened so far.
-    events: u64,
-    log: Option<Log>,
-    /// Numbers of messages, where a log wants them: by frame.
-    ids: Vec<u32>,
-    next_id: u32,
 
-    /// Leader and term.
-    leader: Option<(usize, Option<i64>)>,
+    net: Net,
+    frames: Frames,
+    /// Processes and clients by address.
+    directory: HashMap<&'c [u8], u16>,
+    links: links::Links,
+    streams: stream::Streams,
+    mail: copies::Mailbox,
+
     faults: faults::Faults,
-    /// How many nodes are down.
-    down: u32,
-    /// Since when nothing is wrong any more, and nothing is to come.
-    well: Option<u64>,
-    ending: clients::Ending,
-    /// Messages sent, by their place among the cluster's messages.
-    sent: Vec<u64>,
-    /// Messages that agree: what the first one said, and who sent it.
-    said: HashMap<(usize, String), (Vec<u8>, usize)>,
-    /// Whether the run is over.
-    over: bool,
+    observer: observe::Observer,
+    judge: Judge<'c>,
+    outcome: Outcome,
+    log: Option<Log>,
 }
 
 impl<'c> World<'c> {
@@ -241,29 +205,17 @@ impl<'c> World<'c> {
                 addresses: (0..cluster.endpoints())
                     .map(|end| cluster.address(end).to_owned())
                     .collect(),
-                states: steps::checks_states(cluster, schedule, story).then(Mutex::default),
+                states: faults::checks_states(cluster, schedule, story).then(Mutex::default),
                 trail: Mutex::default(),
             }),
             operator: Arc::new(Mutex::new(Computer::new([0; 2], Random::new(seed, 0xfff)))),
-            promises: vec![Default::default(); cluster.members.len()],
             links: links::Links::new(cluster),
             service: cluster
                 .service
                 .as_ref()
                 .map(|it| service::Served::new(it, story).into()),
-            outages: BTreeMap::new(),
-            restores: BTreeMap::new(),
-            plot: steps::Plot::default(),
-            twins: Default::default(),
             mail: copies::Mailbox::new(),
-            changed: 0,
-            liveness: liveness::Liveness::default(),
-            unread: BTreeMap::new(),
-            splits: Random::new(seed, 0x79),
-            homes: (0..cluster.endpoints())
-                .map(|end| cluster.node_of(end) as u16)
-                .collect(),
-            busy: vec![0; cluster.nodes.len()],
+            streams: stream::Streams::new(seed),
             queue: Queue::default(),
             frames: Frames::default(),
             time: 0,
@@ -272,18 +224,11 @@ impl<'c> World<'c> {
                 seed,
                 ..Outcome::default()
             },
-            events: 0,
             log: settings.logs.then(Log::default),
-            ids: Vec::new(),
-            next_id: 0,
-
-            leader: None,
             faults: faults::Faults::default(),
-            down: cluster.served as u32,
-            well: None,
+            observer: observe::Observer::new(cluster),
+            judge: Judge::new(cluster, story.members, None),
             ending: clients::Ending::default(),
-            sent: vec![0; cluster.messages.len()],
-            said: HashMap::new(),
             over: false,
             cluster,
             schedule,
@@ -312,7 +257,8 @@ impl<'c> World<'c> {
         self.queue.push(within, Event::Planned);
         let most = MAX_MESSAGES.0 + MAX_MESSAGES.1 * u64::from(self.schedule.total());
         self.start_due_faults()?;
-        let mut since = (self.time, self.work());
+        let mut events: u64 = 0;
+        let mut since = (self.time, self.work(events));
         let mut told = 0;
         while !self.over {
             let Some((time, event)) = self.queue.pop() else {
@@ -324,17 +270,17 @@ impl<'c> World<'c> {
             debug_assert!(time >= self.time, "an event was planned for the past");
             self.time = time;
             if time.saturating_sub(since.0) >= WHILE {
-                since = (time, self.work());
+                since = (time, self.work(events));
             }
-            self.events += 1;
-            if self.events.is_multiple_of(PROGRESS_EVERY) {
+            events += 1;
+            if events.is_multiple_of(PROGRESS_EVERY) {
                 progress(
                     self.outcome.messages - std::mem::replace(&mut told, self.outcome.messages),
                 );
             }
             self.step(event)?;
-            self.check_liveness();
-            if self.work() - since.1 > MAX_A_WHILE {
+            self.poll_clients();
+            if self.work(events) - since.1 > MAX_A_WHILE {
                 self.outcome.undecided = Some(format!(
                     "more than {MAX_A_WHILE} messages within {} ms of virtual time: \
                      some process or client sends without end",
@@ -342,7 +288,7 @@ impl<'c> World<'c> {
                 ));
                 break;
             }
-            if self.work() > most {
+            if self.work(events) > most {
                 self.outcome.undecided =
                     Some(format!("the run did not end within {most} messages"));
                 break;
@@ -352,25 +298,9 @@ impl<'c> World<'c> {
         Ok(())
     }
 
-    /// How much was done so far, in messages.
-    fn work(&self) -> u64 {
-        self.outcome.messages.max(self.events / EVENTS_A_MESSAGE)
-    }
-
-    /// A check failed: the run ends.
-    fn violate(&mut self, wrong: Wrong, text: String) {
-        let at = self.time;
-        let violation = Violation { wrong, at, text };
-        if self.log.is_some() {
-            let line = violation.text.lines().next().unwrap_or_default();
-            let text = format!("{}: {line}", violation.title());
-            self.note(Entry::All {
-                sort: Sort::Wrong,
-                text,
-            });
-        }
-        self.outcome.violations.push(violation);
-        self.over = true;
+    /// How much was done within this many events, in messages.
+    fn work(&self, events: u64) -> u64 {
+        self.outcome.messages.max(events / EVENTS_A_MESSAGE)
     }
 
     /// Counts something that happened.
@@ -400,9 +330,8 @@ impl<'c> World<'c> {
 
     /// The number of a message that leaves.
     fn sent(&mut self, from: usize, to: u16, bytes: &[u8]) -> u32 {
-        self.next_id += 1;
-        let id = self.next_id;
-        let label = crate::cluster::label::message(self.cluster, bytes);
+        let id = self.frames.next_id();
+        let label = self.cluster.label(bytes);
         self.note(Entry::Sent {
             id,
             from: from as u16,

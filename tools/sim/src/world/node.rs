@@ -2,13 +2,12 @@
 
 use super::World;
 use super::driver::{Ports, Wires};
-use super::liveness::{DOUBT_LIFETIME, RESUMED};
+use super::faults::end_exposure;
 use super::queue::Event;
-use super::watched::end_exposure;
-use crate::check::history::Wrong;
 use crate::cluster::Cluster;
 use crate::computer::{Computer, Ending, Jobs, Os, lock};
 use crate::config::Draw;
+use crate::judge::{self, Failure, Fault, NodeEvent};
 use crate::log::Sort;
 use crate::random::Random;
 use crate::schedule::{Clock, Schedule};
@@ -72,6 +71,8 @@ pub(super) struct Node {
     turn_at: u64,
     wake_at: u64,
     pub(super) last_input: u64,
+    /// Until when its processor is busy.
+    pub(super) busy_until: u64,
     /// While it stops: when it will be killed, and how long it then stays down.
     pub(super) stopping: Option<(u64, u64)>,
     /// If its machine reboots once it has stopped: the error of the wall clock afterwards.
@@ -117,6 +118,7 @@ impl Node {
             turn_at: 0,
             wake_at: u64::MAX,
             last_input: 0,
+            busy_until: 0,
             stopping: None,
             reboot: None,
             phase: Phase::Serving,
@@ -165,15 +167,16 @@ impl Node {
             && matches!(self.phase, Phase::Serving | Phase::HandingOver(_))
     }
 
+    pub(super) fn wall_time(&self, time: u64) -> u64 {
+        let shown = self
+            .clock
+            .shows(time)
+            .saturating_add_signed(self.date + self.wall_error);
+        shown.min(pasc_traces::MAX_TIME)
+    }
+
     pub(super) fn set_clocks(&self, os: &Os, time: u64) {
-        let uptime = self.clock.shows(time);
-        os.set_clocks(
-            time,
-            uptime,
-            uptime
-                .saturating_add_signed(self.date + self.wall_error)
-                .min(pasc_traces::MAX_TIME),
-        );
+        os.set_clocks(time, self.clock.shows(time), self.wall_time(time));
     }
 }
 
@@ -219,15 +222,8 @@ impl<'c> World<'c> {
         match result {
             Some(Ok(value)) => return Some(value),
             Some(Err(_)) if self.over => {}
-            Some(Err(Halt::Corrupted(why))) if self.service.is_some() && !self.is_touched(node) => {
-                let name = &self.cluster.nodes[node];
-                self.violate(
-                    Wrong::Errors,
-                    format!("{name} reports corruption, but no bit has flipped: {why}"),
-                );
-            }
             Some(Err(Halt::Corrupted(why))) => {
-                self.check_confinement(node, &why);
+                self.report_failure(node, Failure::Corruption, &why);
                 self.blame_processes(node, false);
                 self.count_relapse(node, &why);
                 self.fail(node, &why);
@@ -406,8 +402,8 @@ impl<'c> World<'c> {
             if self.log.is_some() && !self.is_from_process(&line) {
                 self.note_node(node, &line);
             }
-            if line.contains(RESUMED) {
-                self.liveness.excuse_until(self.time + DOUBT_LIFETIME);
+            if line.contains("voting again with what the disk has") {
+                self.inject(node, Fault::Resumed);
             }
             if level > Level::Info {
                 self.nodes[node].complaint = line;
@@ -425,6 +421,7 @@ impl<'c> World<'c> {
 
     /// Stops a node as SIGTERM does, and starts it again after `down`.
     pub(super) fn stop(&mut self, node: usize, down: u64) {
+        self.inject(node, Fault::Crash);
         if !self.nodes[node].listens() {
             return self.halt(node, "its node is stopped", down);
         }
@@ -435,14 +432,8 @@ impl<'c> World<'c> {
     }
 
     pub(super) fn die(&mut self, node: usize, ending: Ending) {
-        if ending == Ending::Panic && !self.is_touched(node) {
-            self.violate(
-                Wrong::Errors,
-                format!(
-                    "{} has panicked; this is a bug in pasc",
-                    self.cluster.nodes[node]
-                ),
-            );
+        if ending == Ending::Panic {
+            self.report_failure(node, Failure::Panic, "");
         }
         self.fail(
             node,
@@ -454,7 +445,7 @@ impl<'c> World<'c> {
             },
         );
         if ending == Ending::PowerCut {
-            self.nodes[node].computer().lose_power();
+            self.cut_power(node);
         }
     }
 
@@ -467,7 +458,7 @@ impl<'c> World<'c> {
         self.nodes[node].complaint = why.to_owned();
     }
 
-    /// Kills a node, and starts it again after `down`. The system's cache of its files survives.
+    /// Ends the run of a node, for whatever reason, and starts it again after `down`.
     pub(super) fn halt(&mut self, node: usize, why: &str, down: u64) {
         self.take_lines(node);
         let state = &mut self.nodes[node];
@@ -476,7 +467,7 @@ impl<'c> World<'c> {
             os.kill();
             std::mem::forget(state.running.take());
         }
-        self.down += u32::from(state.os.take().is_some());
+        state.os = None;
         (state.running, state.stopping, state.backlog) = (None, None, None);
         (state.phase, state.wake_at) = (Phase::Serving, u64::MAX);
         state.ended.push(self.time);
@@ -491,12 +482,15 @@ impl<'c> World<'c> {
                 life: state.life(),
             },
         );
-        (self.changed, self.well) = (self.time, None);
+        self.faults.calm_since = None;
+        self.report(judge::Event::Node(node, NodeEvent::Down));
         for member in self.members_of(node) {
             self.at(member, Sort::Down, why.to_owned());
         }
-        self.unread
-            .retain(|(member, _), _| usize::from(self.homes[usize::from(*member)]) != node);
+        let is_elsewhere = |process: u16| self.cluster.node_of(process.into()) != node;
+        self.streams
+            .unread
+            .retain(|(process, _), _| is_elsewhere(*process));
     }
 
     pub(super) fn count_node_work(&mut self) {

@@ -102,9 +102,27 @@ impl Queue {
 pub(super) struct Frames {
     frames: Vec<Vec<u8>>,
     free: Vec<u32>,
+    /// The number of each frame's message in the log, if there is a log.
+    ids: Vec<u32>,
+    last_id: u32,
 }
 
 impl Frames {
+    /// The number of another message in the log.
+    pub(super) fn next_id(&mut self) -> u32 {
+        self.last_id += 1;
+        self.last_id
+    }
+
+    pub(super) fn set_id(&mut self, index: u32, id: u32) {
+        self.ids.resize(self.frames.len(), 0);
+        self.ids[index as usize] = id;
+    }
+
+    pub(super) fn id(&self, index: u32) -> u32 {
+        self.ids.get(index as usize).copied().unwrap_or(0)
+    }
+
     /// Keeps a frame.
     #[inline]
     pub(super) fn keep(&mut self, bytes: &[u8]) -> u32 {

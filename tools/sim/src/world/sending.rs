@@ -20,10 +20,8 @@ impl World<'_> {
             return self.misroute(from, bytes);
         };
         self.watch_leader(from, bytes);
-        let (node, other) = (
-            usize::from(self.homes[from]),
-            usize::from(self.homes[usize::from(to)]),
-        );
+        let node = self.cluster.node_of(from);
+        let other = self.cluster.node_of(to.into());
         let fate = self.net.send(node, other, leaves);
         let id = match self.log.is_some() {
             true => self.sent(from, to, bytes),
@@ -41,8 +39,7 @@ impl World<'_> {
         for comes in [fate.first, fate.again].into_iter().flatten() {
             let frame = self.frames.keep(bytes);
             if self.log.is_some() {
-                self.ids.resize(self.ids.len().max(frame as usize + 1), 0);
-                self.ids[frame as usize] = id;
+                self.frames.set_id(frame, id);
             }
             let event = Event::Deliver {
                 from: from as u16,

@@ -83,14 +83,21 @@ impl Environment for Shell {
     }
 }
 
+pub(super) struct BackupOptions<'n> {
+    /// The name of the only node to ask.
+    pub(super) only: Option<&'n str>,
+    pub(super) replaces: bool,
+    pub(super) forces: bool,
+    pub(super) loads: bool,
+}
+
 impl Shell {
-    /// `pasc backup`. `only` is the name of a node.
+    /// `pasc backup`.
     pub(super) fn back_up(
         &mut self,
         plan: &Plan,
         offers: Offers,
-        only: Option<&str>,
-        [replaces, forces, loads]: [bool; 3],
+        options: BackupOptions,
     ) -> Result<Checked, Failed> {
         for (name, offer) in offers.received {
             self.nodes
@@ -99,12 +106,15 @@ impl Shell {
         }
         let take = Take {
             plan,
-            node: only.map(|it| plan.choose(Some(it))).transpose()?,
+            node: options
+                .only
+                .map(|name| plan.choose(Some(name)))
+                .transpose()?,
             wait: Duration::from_micros(offers.wait),
-            forces,
-            loads,
+            forces: options.forces,
+            loads: options.loads,
         };
-        commands::take(self, &take, BACKUP.as_ref(), replaces)
+        commands::take(self, &take, BACKUP.as_ref(), options.replaces)
     }
 
     /// `pasc restore`, from the shell's source.
@@ -246,10 +256,7 @@ impl World<'_> {
 
     /// The operator's cluster file. A service's has this version of the program.
     pub(super) fn plan(&self, version: usize) -> Result<Plan, String> {
-        let launch = self
-            .service
-            .as_ref()
-            .map(|it| it.right_launch(version, self.story));
+        let launch = self.right_launch(version);
         let (config, programs) = self.configuration(launch);
         let plan = Plan::new(
             "cluster.toml".as_ref(),

@@ -3,9 +3,9 @@
 use super::World;
 use super::driver::Ports;
 use super::node::{Running, explain};
-use crate::check::history::Wrong;
-use crate::computer::{Disk, Ending, Jobs, Os, lock};
+use crate::computer::{Disk, Ending, Jobs, Os};
 use crate::config::{Config, Durability, When};
+use crate::judge::{Event, Fault, NodeEvent};
 use crate::log::Sort;
 use crate::recording::Recording;
 use pasc_core::error::Failed;
@@ -31,8 +31,6 @@ pub(super) const DIRECTORY: &str = "data/node";
 
 /// At least this many microseconds pass while a real start reads its files again.
 const RETRIES_TAKE: u64 = 3_000_000;
-/// A node that waits longer for its peers counts as stuck.
-const LONGEST_WAIT: u64 = 300_000_000;
 
 impl<'c> World<'c> {
     /// The cluster file and the program of each kind. `launch` has those that a member of a service gets.
@@ -59,10 +57,8 @@ impl<'c> World<'c> {
 
     /// What a node would be started with now. The error is a sentence.
     pub(super) fn settings_of(&mut self, node: usize) -> Result<(Settings, Vec<Resident>), String> {
-        let (cluster, launch) = (
-            self.cluster,
-            self.service.as_ref().map(|it| it.launch(node, self.story)),
-        );
+        let cluster = self.cluster;
+        let launch = self.launch(node);
         let (config, programs) = self.configuration(launch);
         let members = match launch {
             Some(_) => Members::new(&config.process, &programs)?,
@@ -81,11 +77,9 @@ impl<'c> World<'c> {
         };
         // The probed machine keeps no checksums, so a repair could not tell which copy is right.
         settings.repairs &= launch.is_some();
-        settings.bootstrap |= self.story.bootstrap
-            && self
-                .service
-                .as_ref()
-                .is_some_and(|it| it.has_majority_with_data());
+        let roster = self.judge.service().map(|service| service.roster());
+        settings.bootstrap |=
+            self.story.bootstrap && roster.is_some_and(|roster| roster.has_majority_with_data());
         settings.has_addresses |= self.nodes[node].has_stale_file;
         for peer in &mut settings.peers {
             peer.has_disk &= index_of(&cluster.nodes, &peer.name)
@@ -164,8 +158,8 @@ impl<'c> World<'c> {
     pub(super) fn forget_epochs(&mut self, node: usize) {
         for member in self.members_of(node) {
             (self.hosts[member].epoch, self.hosts[member].anew) = (0, false);
-            self.promises[member] = Default::default();
         }
+        self.report(Event::Node(node, NodeEvent::NewFiles));
     }
 
     /// Starts a node that was halted.
@@ -197,19 +191,13 @@ impl<'c> World<'c> {
             )
         });
         self.take_lines(node);
-        self.check_loaded_states();
-        let (ending, is_excused) = {
-            let it = os.computer();
-            (it.ending, it.failed_calls > failed_calls)
-        };
+        self.report_loaded_states();
+        let ending = os.computer().ending;
+        let has_failed_calls = os.computer().failed_calls > failed_calls;
         let state = &mut self.nodes[node];
         state.failed_starts += 1;
         state.unreadable_since = (has_asked.get() && peers != Peers::Ready)
             .then(|| state.unreadable_since.unwrap_or(self.time));
-        let is_excused = is_excused
-            || state
-                .unreadable_since
-                .is_some_and(|since| self.time < since + LONGEST_WAIT);
         match started {
             Some(Ok(core)) if os.is_alive() => {
                 let ports = Ports::new(self.cluster, &settings, &residents);
@@ -221,7 +209,7 @@ impl<'c> World<'c> {
             }
             Some(Err(Failed::Setup(why))) if self.time == 0 => return Err(why),
             Some(Err(failed)) if os.is_alive() => {
-                self.refuse_start(node, &explain(&failed), is_excused)
+                self.refuse_start(node, &explain(&failed), has_failed_calls)
             }
             Some(_) => self.die(node, ending),
             None => self.die(node, Ending::Panic),
@@ -229,33 +217,18 @@ impl<'c> World<'c> {
         Ok(())
     }
 
-    /// In a service, the operator deals with a node that does not start.
-    fn refuse_start(&mut self, node: usize, why: &str, is_excused: bool) {
-        match is_excused
-            || self.nodes[node].troubles > 0
-            || watch::victim() == Some(node)
-            || self.service.is_some()
-        {
-            true => self.fail(node, &format!("its node cannot start: {why}")),
-            false => self.violate(
-                Wrong::Recovery,
-                format!("{} cannot restart: {why}", self.cluster.nodes[node]),
-            ),
+    fn refuse_start(&mut self, node: usize, why: &str, has_failed_calls: bool) {
+        let is_victim = watch::victim() == Some(node);
+        if is_victim {
+            self.inject(node, Fault::Flip);
         }
-    }
-
-    pub(super) fn check_loaded_states(&mut self) {
-        if let Some(address) = self
-            .site
-            .states
-            .as_ref()
-            .and_then(|it| lock(it).mixed.take())
-        {
-            let text = format!(
-                "{address} has loaded a state that it never had, so its files mix two histories"
-            );
-            self.violate(Wrong::Agreement, text);
-        }
+        let refused = NodeEvent::Refused {
+            has_failed_calls,
+            waits_since: self.nodes[node].unreadable_since,
+            is_victim,
+        };
+        self.report_with(Event::Node(node, refused), &format!(": {why}"));
+        self.fail(node, &format!("its node cannot start: {why}"));
     }
 
     /// Acts on `anew`.
@@ -326,8 +299,8 @@ impl<'c> World<'c> {
                     .get_or_insert_with(|| Recording::new(options.clone()))
                     .restarted(&host.options, ordinal);
             }
-            self.take_verdicts(member);
-            self.recall_promises(member, machine);
+            self.take_comparisons(member);
+            self.report_start(member, machine);
             if self.time > 0 {
                 self.at(member, Sort::Up, String::new());
             }
@@ -345,20 +318,12 @@ impl<'c> World<'c> {
         (state.running, state.failed_starts, state.last_input) =
             (Some(running.into()), 0, self.time);
         state.started_at = self.time;
-        (self.down, self.changed) = (self.down - 1, self.time);
-        if let Some(service) = &mut self.service {
-            service.note_start(node);
-        }
-        if self.is_marked(node) {
-            let name = &self.cluster.nodes[node];
-            self.violate(
-                Wrong::Kept,
-                format!("{name} has started, although its restore is unfinished"),
-            );
-        }
+        self.note_member_start(node);
+        let is_marked = self.is_marked(node);
+        self.report(Event::Node(node, NodeEvent::Up { is_marked }));
         if self.time > 0 {
-            self.check_invariants_on(node);
-            self.check_agreement(When::Always);
+            self.run_invariants_on(node);
+            self.report_states(When::Always);
         }
         self.nudge(node);
     }

@@ -6,12 +6,29 @@
 use super::World;
 use super::queue::Event;
 use crate::cluster::template::whole_frame;
+use crate::random::Random;
 use pasc_vm::frame::Frame;
+use std::collections::BTreeMap;
 
 /// The longest pause between two pieces.
 const MAX_GAP_MICROS: u64 = 200;
 /// In a frame, bytes follow their length.
 const LENGTH_BYTES: usize = 4;
+
+pub(super) struct Streams {
+    /// For each process and client, the bytes that have arrived but are not handed over yet.
+    pub(super) unread: BTreeMap<(u16, u16), Vec<u8>>,
+    splits: Random,
+}
+
+impl Streams {
+    pub(super) fn new(seed: u64) -> Streams {
+        Streams {
+            unread: BTreeMap::new(),
+            splits: Random::new(seed, 0x79),
+        }
+    }
+}
 
 impl World<'_> {
     /// Hands a message to a process, perhaps in pieces.
@@ -24,9 +41,9 @@ impl World<'_> {
         self.read(from, to, usize::MAX)?;
 
         if frame.fingerprint == stream.received {
-            let unread = self.unread.entry((to, from)).or_default();
+            let unread = self.streams.unread.entry((to, from)).or_default();
             let data = frame.body.get(LENGTH_BYTES..).unwrap_or_default();
-            if data.len() > 1 && self.splits.chance(self.schedule.split) {
+            if data.len() > 1 && self.streams.splits.chance(self.schedule.split) {
                 unread.extend(data);
                 return self.split(from, to, data.len());
             }
@@ -40,8 +57,8 @@ impl World<'_> {
 
     /// Hands over the rest of a message, or splits it again.
     pub(super) fn next_piece(&mut self, from: u16, to: u16) -> Result<(), String> {
-        let length = self.unread.get(&(to, from)).map_or(0, Vec::len);
-        if length > 1 && self.splits.chance(self.schedule.split) {
+        let length = self.streams.unread.get(&(to, from)).map_or(0, Vec::len);
+        if length > 1 && self.streams.splits.chance(self.schedule.split) {
             return self.split(from, to, length);
         }
         self.read(from, to, length)
@@ -49,15 +66,16 @@ impl World<'_> {
 
     fn split(&mut self, from: u16, to: u16, length: usize) -> Result<(), String> {
         self.count("split");
-        let next = self.time + self.splits.below(MAX_GAP_MICROS);
+        let next = self.time + self.streams.splits.below(MAX_GAP_MICROS);
         self.queue.push(next, Event::Piece { from, to });
-        let count = self.splits.between(1, length as u64 - 1);
+        let count = self.streams.splits.between(1, length as u64 - 1);
         self.read(from, to, count as usize)
     }
 
     /// Hands over at most this many unread bytes.
     fn read(&mut self, from: u16, to: u16, most: usize) -> Result<(), String> {
         let unread = self
+            .streams
             .unread
             .get_mut(&(to, from))
             .filter(|unread| !unread.is_empty());

@@ -1,14 +1,12 @@
 //! The operator takes backups and dumps.
-//!
-//! A file that exists is complete. After a refusal it is unchanged, and after a success it survives a power cut. Unless the command has
-//! warned, it holds every write that was acknowledged before the command began.
 
-use super::operator::{Interruption, RESTART};
-use super::{Fate, Served, Standing, World};
+use super::World;
+use super::operator::{Interruption, RESTART, exit_of};
 use crate::computer::lock;
-use crate::service::history::ROOT;
+use crate::judge::service::history::ROOT;
+use crate::judge::{CommandEvent, Event, FileChange};
 use crate::story::{BackupForm, DumpForm};
-use crate::world::shell::{BACKUP, DUMP, Offers, SOURCE, Shell, Source};
+use crate::world::shell::{BACKUP, BackupOptions, DUMP, Offers, SOURCE, Shell, Source};
 use crate::world::start::DIRECTORY;
 use pasc_backup::commands::{self, DumpRequest};
 use pasc_backup::data;
@@ -29,18 +27,16 @@ pub(super) struct Backup {
     offers: Offers,
 }
 
-impl Served<'_> {
-    /// Whether a member holds the history that callers see, as far as it has come.
-    fn is_sound(&self, node: usize) -> bool {
-        let member = &self.members[node];
-        member.stray.is_none()
-            && member.fate != Fate::Left
-            && !member.is_destroyed
-            && !self.needs_restore
-    }
+/// One of the operator's two files, and its checksum before a command writes it.
+struct Target {
+    command: &'static str,
+    name: &'static str,
+    before: Option<u32>,
+}
 
+impl World<'_> {
     fn new_backup(&self, form: BackupForm, node: usize, repeats: bool, began: u64) -> Backup {
-        let nodes = (0..self.listed).filter(|it| !form.is_quick || *it == node);
+        let nodes = (0..self.roster().listed).filter(|asked| !form.is_quick || *asked == node);
         Backup {
             form,
             node,
@@ -50,9 +46,7 @@ impl Served<'_> {
             offers: Offers::new(nodes, began, WAIT),
         }
     }
-}
 
-impl World<'_> {
     pub(super) fn begin_backup(
         &mut self,
         form: BackupForm,
@@ -60,117 +54,87 @@ impl World<'_> {
         repeats: bool,
         interruption: Option<Interruption>,
     ) {
-        if let Some(served) = &mut self.service {
-            let backup = served.new_backup(form, node.min(served.listed - 1), repeats, self.time);
-            served.backups.retain(|it| !(it.repeats && repeats));
-            served.backups.push(Backup {
-                interruption,
-                ..backup
-            });
-        }
+        let node = node.min(self.roster().listed - 1);
+        let backup = Backup {
+            interruption,
+            ..self.new_backup(form, node, repeats, self.time)
+        };
+        let backups = &mut self.served_mut().backups;
+        backups.retain(|earlier| !(earlier.repeats && repeats));
+        backups.push(backup);
     }
 
     pub(super) fn continue_backups(&mut self) -> Result<(), String> {
-        let backups = self
-            .service
-            .as_mut()
-            .map(|it| std::mem::take(&mut it.backups));
-        for mut backup in backups.unwrap_or_default() {
-            let (form, node, repeats) = (backup.form, backup.node, backup.repeats);
+        for mut backup in std::mem::take(&mut self.served_mut().backups) {
             if self.time < backup.began || !self.collect_offers(&mut backup.offers) {
-                if let Some(served) = &mut self.service {
-                    served.backups.push(backup);
-                }
+                self.served_mut().backups.push(backup);
                 continue;
             }
-            self.take_backup(backup)?;
-            if let Some(served) = self.service.as_mut().filter(|_| repeats) {
-                served
-                    .backups
-                    .push(served.new_backup(form, node, true, self.time + PAUSE));
+            if backup.repeats {
+                let next = self.new_backup(backup.form, backup.node, true, self.time + PAUSE);
+                self.served_mut().backups.push(next);
             }
+            self.take_backup(backup)?;
         }
         Ok(())
     }
 
-    fn take_backup(
-        &mut self,
-        Backup {
-            form,
-            node,
-            interruption,
-            began,
-            offers,
-            ..
-        }: Backup,
-    ) -> Result<(), String> {
-        let version = self
-            .service
-            .as_ref()
-            .map_or(0, |it| it.members[node].version);
-        let (plan, before) = (self.plan(version)?, self.read_file(BACKUP));
-        let mut shell = self.interrupted_shell(None, interruption);
-        let only = form.is_quick.then(|| self.cluster.nodes[node].as_str());
-        let taken = shell.back_up(
-            &plan,
-            offers,
-            only,
-            [form.replaces, form.forces, !form.is_quick],
-        );
-        let is_new = self.judge_file(
-            &shell,
-            ("backup", BACKUP),
-            before,
-            taken.as_ref().err(),
-            interruption,
-        );
-        if !is_new {
+    fn take_backup(&mut self, backup: Backup) -> Result<(), String> {
+        let form = backup.form;
+        let plan = self.plan(self.served().members[backup.node].version)?;
+        let target = self.target("backup", BACKUP);
+        let mut shell = self.interrupted_shell(None, backup.interruption);
+        let nodes = &self.cluster.nodes;
+        let options = BackupOptions {
+            only: form.is_quick.then(|| nodes[backup.node].as_str()),
+            replaces: form.replaces,
+            forces: form.forces,
+            loads: !form.is_quick,
+        };
+        let taken = shell.back_up(&plan, backup.offers, options);
+        if !self.end_writing(&shell, &target, taken.as_ref().err(), backup.interruption) {
             return Ok(());
         }
         let shell = self.shell(None);
         let Ok(source) = data::Source::open_at(&shell.locate(BACKUP.as_ref()), None) else {
-            self.catch_lie("backup", "has left a file that is not complete");
+            self.report(Event::Command(CommandEvent::Incomplete("backup")));
             return Ok(());
         };
         // The member may have had no data yet, which a restore then says.
-        let point = source
-            .read()
-            .ok()
-            .and_then(|_| self.locate_command("backup", ROOT));
-        let Some(served) = &mut self.service else {
-            return Ok(());
-        };
-        (served.backup_point, served.is_backup_outdated) = (point, false);
-        let is_sound = |name: &String| {
-            self.cluster
-                .nodes
-                .iter()
-                .position(|it| it == name)
-                .is_some_and(|it| served.is_sound(it))
-        };
-        let is_vouched_for = taken.is_ok_and(|(it, _)| {
-            it.gaps.is_empty() && it.parts.iter().all(|it| is_sound(&it.part.node))
-        });
-        if is_vouched_for
-            && !served
-                .history
-                .includes(point.unwrap_or(ROOT), served.ledger.tip_before(began))
-        {
-            self.catch_lie(
-                "backup",
-                "gives no warning, but lacks a write that was acknowledged before it began",
-            );
-        }
+        let has_data = source.read().is_ok();
+        let point = has_data
+            .then(|| self.locate_command("backup", ROOT))
+            .flatten();
+        self.served_mut().has_backup = point.is_some();
+        let archive = taken.ok().map(|(archive, _)| archive);
+        let sources = archive
+            .filter(|archive| archive.gaps.is_empty())
+            .map(|archive| {
+                let has_part = |node: &usize| {
+                    archive
+                        .parts
+                        .iter()
+                        .any(|saved| saved.part.node == nodes[*node])
+                };
+                (0..self.cluster.served)
+                    .filter(has_part)
+                    .map(|node| 1 << node)
+                    .sum()
+            });
+        self.report(Event::Command(CommandEvent::Backup {
+            began: backup.began,
+            point,
+            sources,
+        }));
         Ok(())
     }
 
     pub(super) fn dump(&mut self, form: DumpForm, node: usize, interruption: Option<Interruption>) {
-        let source = match form.of_directory {
-            true => {
-                self.halt(node, "its node is killed", RESTART);
-                Source(self.nodes[node].computer.clone(), DIRECTORY)
-            }
-            false => self.operators_file(BACKUP),
+        let source = if form.of_directory {
+            self.kill(node, "its node is killed", RESTART);
+            Source(self.nodes[node].computer.clone(), DIRECTORY)
+        } else {
+            self.operators_file(BACKUP)
         };
         let request = DumpRequest {
             source: SOURCE.as_ref(),
@@ -178,87 +142,70 @@ impl World<'_> {
             output: DUMP.as_ref(),
             replaces: form.replaces,
         };
-        let (shell, before) = (
-            self.interrupted_shell(Some(&source), interruption),
-            self.read_file(DUMP),
-        );
+        let shell = self.interrupted_shell(Some(&source), interruption);
+        let target = self.target("dump", DUMP);
         let dumped = commands::dump(&shell, &request);
         let point = self.locate_command("dump", ROOT).unwrap_or(ROOT);
-        let is_new = self.judge_file(
-            &shell,
-            ("dump", DUMP),
-            before,
-            dumped.as_ref().err(),
-            interruption,
-        );
-        let has_end = |file: Vec<u8>| memchr::memmem::find(&file, b"\n{\"end\": true").is_some();
-        if is_new && !self.read_file(DUMP).is_some_and(has_end) {
-            return self.catch_lie("dump", "has left a file that is not complete");
+        if self.end_writing(&shell, &target, dumped.as_ref().err(), interruption) {
+            self.served_mut().dump_point = point;
+            let has_end = |file: &[u8]| memchr::memmem::find(file, b"\n{\"end\": true").is_some();
+            if self.examine_file(DUMP, has_end) != Some(true) {
+                self.report(Event::Command(CommandEvent::Incomplete("dump")));
+            }
         }
-        let Some(served) = &mut self.service else {
-            return;
-        };
-        if is_new {
-            served.dump_point = point;
-        }
-        let is_member = served.is_sound(node) && served.members[node].standing == Standing::Member;
-        let (needed, lie) = match dumped {
-            Ok(_) if !form.of_directory => (
-                served.backup_point.unwrap_or(ROOT),
-                "lacks a write that the backup has",
-            ),
-            Ok(summary) if is_member && summary.gaps.is_empty() => (
-                served.ledger.tip(),
-                "gives no warning, but lacks an acknowledged write",
-            ),
-            Ok(_) if is_member => (
-                served.ledger.tip_of(node),
-                "lacks a write that the member has saved and acknowledged",
-            ),
-            _ => return,
-        };
-        if !served.history.includes(point, needed) {
-            self.catch_lie("dump", lie);
+        if let Ok(summary) = dumped {
+            self.report(Event::Command(CommandEvent::Dump {
+                point,
+                directory: form.of_directory.then_some(node),
+                has_warned: !summary.gaps.is_empty(),
+            }));
         }
     }
 
-    fn read_file(&self, name: &str) -> Option<Vec<u8>> {
-        lock(&self.operator)
-            .disk
-            .file(name.as_ref())
-            .map(<[u8]>::to_vec)
+    fn examine_file<T>(&self, name: &str, examine: impl FnOnce(&[u8]) -> T) -> Option<T> {
+        lock(&self.operator).disk.file(name.as_ref()).map(examine)
+    }
+
+    fn target(&self, command: &'static str, name: &'static str) -> Target {
+        Target {
+            command,
+            name,
+            before: self.examine_file(name, crc32fast::hash),
+        }
     }
 
     /// Ends a command that writes one file, and returns whether that file has changed.
-    fn judge_file(
+    fn end_writing(
         &mut self,
         shell: &Shell,
-        (command, name): (&str, &str),
-        before: Option<Vec<u8>>,
+        target: &Target,
         failed: Option<&Failed>,
         interruption: Option<Interruption>,
     ) -> bool {
-        let written = self.read_file(name);
-        if self.end_process(&shell.os, command, failed, interruption) {
+        let written = self.examine_file(target.name, crc32fast::hash);
+        if self.end_process(&shell.os, target.command, failed, interruption) {
             lock(&self.operator).lose_power();
         }
         // A later power cut must not bring another file back, whose point is forgotten by then.
         lock(&self.operator).reboot();
-        let after = self.read_file(name);
-        match failed {
-            None if after.is_none() || after != written => self.catch_lie(
-                command,
-                "succeeds, but its file does not survive a power cut",
-            ),
-            None => self.count(if name == DUMP { "dumps" } else { "backups" }),
-            Some(_) if shell.os.is_alive() && after != before => {
-                self.catch_lie(command, "refuses, but has changed its file")
-            }
-            Some(_) if before.is_some() && after.is_none() => {
-                self.catch_lie(command, "has destroyed the earlier file")
-            }
-            Some(_) => {}
+        let file = FileChange {
+            before: target.before,
+            written,
+            after: self.examine_file(target.name, crc32fast::hash),
+        };
+        let exit = exit_of(&shell.os, failed);
+        self.report(Event::Command(CommandEvent::Wrote(
+            target.command,
+            exit,
+            file,
+        )));
+        if failed.is_none() {
+            self.count(if target.name == DUMP {
+                "dumps"
+            } else {
+                "backups"
+            });
         }
-        after != before
+        file.after != file.before
     }
 }

@@ -1,11 +1,11 @@
-//! What the operator does to a service. It follows the manual's steps, but never asks whether now is a good time.
+//! Begins the operator's commands, and has what they all share.
 
-use super::{Served, Standing, World};
-use crate::check::history::Wrong;
-use crate::computer::{Os, lock};
+use super::World;
+use crate::computer::{Disk, Os, lock};
+use crate::judge::service::{Fate, Standing};
+use crate::judge::{Choice, CommandEvent, Event, Exit, Fault};
 use crate::log::{Entry, Sort};
 use crate::service::MAX_MEMBERS;
-use crate::service::trail::data_of;
 use crate::story::{BackupForm, Command, Origin, Reach, RestoreForm, is_last_step};
 use crate::world::shell::{Shell, Source};
 use crate::world::start::DIRECTORY;
@@ -32,14 +32,12 @@ impl World<'_> {
         node: usize,
         lasts: u64,
     ) -> Result<(), String> {
-        let Some(served) = &mut self.service else {
-            return Ok(());
-        };
-        let (listed, tries_pairs) = (served.listed, served.service.tries_pairs);
-        let interruption = served.interruption.take().map(|it| Interruption {
-            is_final: tries_pairs && is_last_step(command, it.after),
-            ..it
-        });
+        let served = self.served_mut();
+        let mut interruption = served.interruption.take();
+        if let Some(interruption) = &mut interruption {
+            interruption.is_final =
+                served.service.tries_pairs && is_last_step(command, interruption.after);
+        }
         let usual = |reach| RestoreForm::usual(Origin::Backup, reach);
         match command {
             Command::Interrupt { after, loses_power } => {
@@ -49,21 +47,15 @@ impl World<'_> {
                     is_final: false,
                 });
             }
-            Command::Deploy { version } => {
-                for (turn, node) in (0..).zip((node..node + listed).map(|it| it % listed)) {
-                    served.members[node].deploy =
-                        Some((self.time + lasts * turn / listed as u64, version));
-                }
-            }
+            Command::Deploy { version } => self.deploy(version, node, lasts),
             Command::WrongList { members } => {
                 served.members[node].wrong_list = Some(members);
+                self.report(Event::Choice(Choice::WrongList));
                 self.stop(node, RESTART);
             }
             Command::Add => {
-                if let Some(node) = served
-                    .members
-                    .iter()
-                    .position(|it| it.standing == Standing::Outside)
+                let mut members = self.roster().members.iter();
+                if let Some(node) = members.position(|member| member.standing == Standing::Outside)
                 {
                     self.start_new_member(node);
                     self.order_addition(node, lasts, interruption)?;
@@ -94,26 +86,27 @@ impl World<'_> {
     }
 
     pub(in crate::world) fn end_command(&mut self, command: Command, node: usize) {
-        let Some(served) = &mut self.service else {
-            return;
-        };
         if matches!(command, Command::WrongList { .. })
-            && served.members[node].wrong_list.take().is_some()
+            && self.served_mut().members[node].wrong_list.take().is_some()
         {
             self.stop(node, RESTART);
         }
     }
 
+    /// Plans to restart the members one after the other.
+    fn deploy(&mut self, version: usize, first: usize, lasts: u64) {
+        let listed = self.roster().listed;
+        for turn in 0..listed {
+            let due = self.time + lasts * turn as u64 / listed as u64;
+            self.served_mut().members[(first + turn) % listed].deploy = Some((due, version));
+        }
+    }
+
     /// Starts a node with itself in the list.
     pub(super) fn start_new_member(&mut self, node: usize) {
-        let Some(served) = &mut self.service else {
-            return;
-        };
-        served.listed = served.listed.max(node + 1);
-        served.members[node].standing = Standing::Joining;
-        served.count_losses();
+        self.report(Event::Choice(Choice::Admit(node)));
         if !std::mem::replace(&mut self.nodes[node].is_wanted, true) {
-            served.members[node].version = served.active_version();
+            self.served_mut().members[node].version = self.service_judge().active_version();
             self.stop(node, RESTART);
         }
     }
@@ -122,11 +115,10 @@ impl World<'_> {
     pub(super) fn continue_commands(&mut self) -> Result<(), String> {
         self.continue_backups()?;
         self.continue_restoration()?;
+        let now = self.time;
         for node in 0..MAX_MEMBERS {
-            let Some(member) = self.service.as_mut().map(|it| &mut it.members[node]) else {
-                break;
-            };
-            if let Some((_, version)) = member.deploy.take_if(|(due, _)| *due <= self.time) {
+            let member = &mut self.served_mut().members[node];
+            if let Some((_, version)) = member.deploy.take_if(|(due, _)| *due <= now) {
                 member.version = version;
                 self.stop(node, RESTART);
             } else if member.must_join {
@@ -137,24 +129,54 @@ impl World<'_> {
         Ok(())
     }
 
+    /// The operator knows better than to use a copy from before a restore, or to overwrite a disk that it has just replaced.
+    pub(in crate::world) fn put_copy_back(&mut self, node: usize, disk: Disk, taken: u64) {
+        let members = &self.roster().members;
+        if members[node].is_blank
+            || !self.served().restorations.is_empty()
+            || members.iter().any(|member| member.fate != Fate::Open)
+        {
+            return;
+        }
+        self.kill(node, "its node gets an old copy of its disk", RESTART);
+        self.replace_disk(node, disk);
+        self.inject(node, Fault::OldCopy { taken });
+    }
+
+    /// Gives a member an empty disk.
+    pub(super) fn erase(&mut self, node: usize) {
+        self.kill(node, "its node gets an empty disk", RESTART);
+        self.replace_disk(node, Disk::default());
+        self.report(Event::Choice(Choice::Erase(node)));
+    }
+
     /// `pasc up --fresh`, as it reaches one member.
     fn delete_state(&mut self, node: usize, interruption: Option<Interruption>) {
-        self.halt(node, "its node is stopped", RESTART);
+        self.kill(node, "its node is stopped", RESTART);
         let os = self.new_os(node);
-        interruption.inspect(|it| os.interrupt_after(it.after));
+        interruption.inspect(|interruption| os.interrupt_after(interruption.after));
         let deleted = delete_state(&[Files::new(&os.system(), DIRECTORY.as_ref())]);
-        let outcome = deleted.map_err(|(_, error)| Failed::io(error));
-        if self.end_process(&os, "up --fresh", outcome.as_ref().err(), interruption) {
-            self.nodes[node].computer().lose_power();
+        let failed = deleted.err().map(|(_, error)| Failed::io(error));
+        if self.end_process(&os, "up --fresh", failed.as_ref(), interruption) {
+            self.cut_power(node);
         }
         let copy = Source(self.nodes[node].computer.clone(), DIRECTORY).copy();
         let files = Files::new(&Os::new(&copy.0, &self.site).system(), DIRECTORY.as_ref());
-        if !has_state(&files).unwrap_or(true) {
+        let has_state = has_state(&files).unwrap_or(true);
+        let exit = exit_of(&os, failed.as_ref());
+        self.report(Event::Command(CommandEvent::Fresh { exit, has_state }));
+        if !has_state {
             self.forget_epochs(node);
-            self.service.iter_mut().for_each(|it| it.note_wipe(node));
-        } else if outcome.is_ok() {
-            self.catch_lie("up --fresh", "succeeds, but leaves the state");
+            self.report(Event::Choice(Choice::Erase(node)));
         }
+    }
+}
+
+pub(super) fn exit_of(os: &Os, failed: Option<&Failed>) -> Exit {
+    match failed {
+        None => Exit::Success,
+        Some(_) if os.is_alive() => Exit::Refusal,
+        Some(_) => Exit::Unknown,
     }
 }
 
@@ -166,7 +188,7 @@ impl World<'_> {
         interruption: Option<Interruption>,
     ) -> Shell {
         let shell = self.shell(source);
-        interruption.inspect(|it| shell.os.interrupt_after(it.after));
+        interruption.inspect(|interruption| shell.os.interrupt_after(interruption.after));
         shell
     }
 
@@ -181,12 +203,13 @@ impl World<'_> {
         match failed {
             _ if !os.is_alive() => self.note_interruption(command, os.changes(), interruption),
             Some(failed) => self.note_failure(command, failed),
-            None => self.tell_operator(&format!(
-                "`pasc {command}` succeeds after {} steps",
-                os.changes()
-            )),
+            None => self.note_success(command, os.changes()),
         }
-        os.has_lost_power() || interruption.is_some_and(|it| it.loses_power)
+        os.has_lost_power() || interruption.is_some_and(|interruption| interruption.loses_power)
+    }
+
+    pub(super) fn note_success(&mut self, command: &str, steps: u32) {
+        self.tell_operator(&format!("`pasc {command}` succeeds after {steps} steps"));
     }
 
     pub(super) fn note_failure(&mut self, command: &str, failed: &Failed) {
@@ -225,46 +248,19 @@ impl World<'_> {
         });
     }
 
-    pub(super) fn catch_lie(&mut self, command: &str, what: &str) {
-        if !self.over {
-            self.violate(Wrong::Kept, format!("`pasc {command}` {what}"));
-        }
-    }
-
     /// The point of the last state that a command has had. If it has loaded a dump, that dump was taken at the point `dumped`.
-    pub(super) fn locate_command(&mut self, command: &str, dumped: usize) -> Option<usize> {
-        self.check_loaded_states();
-        let (trail, time) = (std::mem::take(&mut *lock(&self.site.trail)), self.time);
-        let served = self.service.as_mut()?;
-        let differs = trail
-            .iter()
-            .find_map(|it| it.built_data())
-            .is_some_and(|data| !served.has_data(dumped, data));
-        let located = match differs {
-            true => Err("builds other data from a dump than the dump's source had"),
-            false => served
-                .history
-                .follow_trail(trail, dumped, served.service, time),
-        };
-        located
-            .inspect_err(|what| self.catch_lie(command, what))
-            .ok()?
-    }
-}
-
-impl Served<'_> {
-    fn has_data(&mut self, point: usize, data: &[(String, pasc_vm::Value)]) -> bool {
-        // A flaw in the history is reported once a member answers from it.
-        let is_sound = self
-            .reader
-            .follow(&self.history, point, self.service)
-            .is_ok();
-        !is_sound
-            || self
-                .reader
-                .machine
-                .as_mut()
-                .and_then(data_of)
-                .is_some_and(|it| it == data)
+    pub(super) fn locate_command(&mut self, command: &'static str, dumped: usize) -> Option<usize> {
+        self.report_loaded_states();
+        let trail = std::mem::take(&mut *lock(&self.site.trail));
+        if let Some((data, _)) = trail.iter().find_map(|sample| sample.built.as_ref()) {
+            self.report(Event::Command(CommandEvent::Built(command, dumped, data)));
+        }
+        let now = self.time;
+        let located = self.served_mut().atlas.follow_trail(trail, dumped, now);
+        self.report_new_points();
+        located.unwrap_or_else(|misfit| {
+            self.report(Event::Command(CommandEvent::Strayed(command, misfit)));
+            None
+        })
     }
 }

@@ -2,15 +2,13 @@
 //!
 //! That takes a command for each member, and any of them can fail. While no directory has changed, a refusal makes the operator give
 //! up. From then on, the old cluster no longer counts, and the operator repeats each command until it succeeds.
-//!
-//! A command that succeeds has replaced the directory, and one that refuses has left it alone. After any other, the member must not
-//! start. The members of the new cluster must answer with the data of the source, and with no later write of the old cluster.
 
 use super::operator::{Interruption, RESTART};
-use super::{Fate, Member, Served, Standing, World};
-use crate::check::history::Wrong;
+use super::{Member, World};
 use crate::computer::Disk;
-use crate::service::history::ROOT;
+use crate::judge::service::Fate;
+use crate::judge::service::history::ROOT;
+use crate::judge::{Choice, CommandEvent, DirectoryChange, Event, Exit, MemberEvent, ServiceEvent};
 use crate::story::{Origin, Reach, RestoreForm};
 use crate::world::shell::{BACKUP, DUMP, Source};
 use crate::world::start::DIRECTORY;
@@ -35,11 +33,25 @@ pub(super) struct Restoration {
     pause: u64,
     attempts: u32,
     is_repeating: bool,
-    /// Once a directory has changed: the point of the source, and the time.
-    begun: Option<(usize, u64)>,
+    /// Whether a directory has changed.
+    has_begun: bool,
 }
 
-/// What a command has done to the directory of a member.
+impl Restoration {
+    fn rejoins(&self) -> bool {
+        self.form.reach == Reach::Rejoin
+    }
+
+    fn will_reach(&self, node: usize) -> bool {
+        self.todo.iter().any(|(todo, _)| *todo == node)
+    }
+
+    fn skip(&mut self, node: usize) {
+        self.todo.retain(|(todo, _)| *todo != node);
+    }
+}
+
+/// What a command has done to the directory of a member, as the operator sees it.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Effect {
     None,
@@ -47,13 +59,22 @@ enum Effect {
     Restored,
 }
 
-/// How a command has ended.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Exit {
-    Success,
-    Refusal,
-    Unknown,
+impl Effect {
+    fn of(exit: Exit, change: DirectoryChange) -> Effect {
+        match exit {
+            Exit::Success => Effect::Restored,
+            Exit::Refusal => Effect::None,
+            // Until the removal of the mark is synced, a power cut can bring it back. So the operator does not rely on it.
+            Exit::Unknown if change.is_restored() && change.has_trouble => Effect::Partial,
+            Exit::Unknown if change.is_restored() => Effect::Restored,
+            Exit::Unknown if change.has_changed && change.is_marked => Effect::Partial,
+            Exit::Unknown => Effect::None,
+        }
+    }
 }
+
+/// The checksum of each file in a directory.
+type Contents = BTreeMap<String, u32>;
 
 impl World<'_> {
     pub(super) fn begin_restoration(
@@ -63,15 +84,14 @@ impl World<'_> {
         lasts: u64,
         interruption: Option<Interruption>,
     ) -> Result<(), String> {
-        let Some(listed) = self.service.as_ref().map(|it| it.listed) else {
-            return Ok(());
-        };
-        let (node, now) = (node.min(listed - 1), self.time);
+        let listed = self.roster().listed;
+        let node = node.min(listed - 1);
+        let now = self.time;
         let source = match form.origin {
             Origin::Backup => self.operators_file(BACKUP),
             Origin::Dump => self.operators_file(DUMP),
             Origin::Directory => {
-                self.halt(node, "its node is killed", RESTART);
+                self.kill(node, "its node is killed", RESTART);
                 Source(self.nodes[node].computer.clone(), DIRECTORY)
             }
         };
@@ -81,214 +101,203 @@ impl World<'_> {
             Reach::AllButOne if turn > 0 && turn == listed - 1 => Some(now + lasts),
             _ => Some(now),
         };
-        if let Some(served) = &mut self.service {
-            let version = match form.origin {
-                // Loading converts nothing.
-                Origin::Dump => served.history.points[served.dump_point].version,
-                _ => form.version.unwrap_or(served.members[node].version),
-            };
-            served.restorations.push(Restoration {
-                form,
-                source: source.copy(),
-                dumped: served.dump_point,
-                version,
-                todo: (0..listed)
-                    .filter_map(|turn| Some(((node + turn) % listed, due(turn)?)))
-                    .collect(),
-                interruption,
-                pause: lasts.min(MAX_PAUSE),
-                attempts: 0,
-                is_repeating: false,
-                begun: None,
-            });
-        }
+        let served = self.served_mut();
+        let version = match form.origin {
+            // Loading converts nothing.
+            Origin::Dump => served.atlas.version_at(served.dump_point),
+            _ => form.version.unwrap_or(served.members[node].version),
+        };
+        served.restorations.push(Restoration {
+            form,
+            source: source.copy(),
+            dumped: served.dump_point,
+            version,
+            todo: (0..listed)
+                .filter_map(|turn| Some(((node + turn) % listed, due(turn)?)))
+                .collect(),
+            interruption,
+            pause: lasts.min(MAX_PAUSE),
+            attempts: 0,
+            is_repeating: false,
+            has_begun: false,
+        });
         self.continue_restoration()
     }
 
     /// Restores all listed members as a new cluster. Without a backup that has data, they start empty. Either way, the loss is known.
     pub(super) fn restore_service(&mut self) -> Result<(), String> {
-        let Some(served) = &mut self.service else {
-            return Ok(());
-        };
-        if served.backup_point.is_some() {
+        if self.served().has_backup {
             let form = RestoreForm {
                 keeps_program: true,
                 ..RestoreForm::usual(Origin::Backup, Reach::All)
             };
             return self.begin_restoration(form, 0, RESTART, None);
         }
-        let (version, listed) = (served.active_version(), served.listed);
-        served.start_over(ROOT, version, 0, self.time);
-        for node in 0..listed {
+        self.replace_cluster(None, self.service_judge().active_version(), 0);
+        for node in 0..self.roster().listed {
             self.empty_member(node);
         }
-        self.service
-            .iter_mut()
-            .flat_map(|it| &mut it.members)
-            .for_each(|it| it.awaits_data = false);
         Ok(())
     }
 
-    fn empty_member(&mut self, node: usize) {
-        self.halt(node, "its node is emptied", RESTART);
-        self.replace_disk(node, Disk::default());
-        self.renew(
-            node,
-            Member {
-                is_blank: true,
-                awaits_data: true,
-                ..Member::default()
-            },
-        );
+    /// The operator gives the old cluster up.
+    fn replace_cluster(&mut self, source: Option<usize>, version: usize, first: usize) {
+        self.report(Event::Choice(Choice::ReplaceCluster { source, first }));
+        let listed = self.roster().listed;
+        let served = self.served_mut();
+        served.orders.start_over(listed);
+        served.backups.clear();
+        served.restorations.clear();
+        for member in &mut served.members[..listed] {
+            member.version = version;
+            member.deploy = None;
+            member.wrong_list = None;
+            member.must_join = false;
+        }
     }
 
-    fn renew(&mut self, node: usize, new: Member) {
+    fn empty_member(&mut self, node: usize) {
+        self.kill(node, "its node is emptied", RESTART);
+        self.replace_disk(node, Disk::default());
+        self.renew(node, MemberEvent::Emptied);
+    }
+
+    fn renew(&mut self, node: usize, how: MemberEvent) {
         self.nodes[node].is_wanted = true;
-        if let Some(member) = self.service.as_mut().map(|it| &mut it.members[node]) {
-            let (version, deploy) = (member.version, member.deploy);
-            *member = Member {
-                standing: Standing::Member,
-                version,
-                deploy,
-                ..new
-            };
+        let member = &mut self.served_mut().members[node];
+        *member = Member {
+            version: member.version,
+            deploy: member.deploy,
+            ..Member::default()
+        };
+        self.report(Event::Member(node, how));
+    }
+
+    /// A member has joined the new cluster by itself.
+    pub(super) fn skip_restore_of(&mut self, node: usize) {
+        for restoration in &mut self.served_mut().restorations {
+            if restoration.has_begun && !restoration.rejoins() {
+                restoration.skip(node);
+            }
         }
     }
 
     /// Runs the commands that are due.
     pub(super) fn continue_restoration(&mut self) -> Result<(), String> {
-        let Some(mut restoration) = self.service.as_mut().and_then(|it| it.restorations.pop())
-        else {
+        let Some(mut restoration) = self.served_mut().restorations.pop() else {
             return Ok(());
         };
+        if !self.run_due_restores(&mut restoration)? {
+            self.give_up(&restoration);
+        } else if !restoration.todo.is_empty() {
+            self.served_mut().restorations.push(restoration);
+        } else if !restoration.rejoins() {
+            for node in 0..self.roster().listed {
+                if self.roster().members[node].fate == Fate::Left {
+                    self.empty_member(node);
+                }
+            }
+        }
+        let is_restoring = !self.served().restorations.is_empty();
+        self.report(Event::Service(ServiceEvent::Restoring(is_restoring)));
+        Ok(())
+    }
+
+    /// Returns whether the operator goes on with this restore.
+    fn run_due_restores(&mut self, restoration: &mut Restoration) -> Result<bool, String> {
         while !self.over
-            && let Some(&(node, _)) = restoration
-                .todo
-                .first()
-                .filter(|(_, due)| *due <= self.time)
+            && let Some(&(node, due)) = restoration.todo.first()
+            && due <= self.time
         {
             let nodes = match restoration.form.reach {
                 Reach::Together => restoration.todo.iter().map(|(node, _)| *node).collect(),
                 _ => vec![node],
             };
-            self.stop_for(&restoration, &nodes);
-            match self.run_restore(&mut restoration, &nodes)? {
+            self.stop_for(restoration, &nodes);
+            match self.run_restore(restoration, &nodes)? {
                 Exit::Success => restoration.is_repeating = false,
-                Exit::Refusal
-                    if restoration.begun.is_none() || restoration.form.reach == Reach::Rejoin =>
-                {
-                    self.give_up(&restoration);
-                    return Ok(());
+                Exit::Refusal if !restoration.has_begun || restoration.rejoins() => {
+                    return Ok(false);
                 }
                 _ => {
-                    let again = self.time + restoration.pause;
-                    restoration
-                        .todo
-                        .iter_mut()
-                        .for_each(|(_, due)| *due = again.max(*due));
+                    for (_, due) in &mut restoration.todo {
+                        *due = (self.time + restoration.pause).max(*due);
+                    }
                     restoration.is_repeating = true;
                 }
             }
         }
-        let Some(served) = &mut self.service else {
-            return Ok(());
-        };
-        if !restoration.todo.is_empty() {
-            served.restorations.push(restoration);
-        } else if restoration.form.reach != Reach::Rejoin {
-            let left = (0..served.listed).filter(|it| served.members[*it].fate == Fate::Left);
-            Vec::from_iter(left)
-                .into_iter()
-                .for_each(|node| self.empty_member(node));
-        }
-        Ok(())
+        Ok(true)
     }
 
     /// Before it repeats a command, the operator stops all members, as an error may have asked for.
     fn stop_for(&mut self, restoration: &Restoration, nodes: &[usize]) {
-        let Restoration {
-            form,
-            attempts,
-            is_repeating,
-            begun,
-            ..
-        } = *restoration;
-        let stops_all = form.reach != Reach::Rejoin
-            && (is_repeating || attempts == 0 && form.reach != Reach::OneByOne);
-        let listed = self.service.as_ref().map_or(0, |it| it.listed);
-        for node in (0..listed).filter(|it| stops_all || nodes.contains(it)) {
-            self.halt(node, "its node is stopped for a restore", RESTART);
+        let form = restoration.form;
+        let is_first = restoration.attempts == 0 && form.reach != Reach::OneByOne;
+        let stops_all = !restoration.rejoins() && (restoration.is_repeating || is_first);
+        for node in (0..self.roster().listed).filter(|node| stops_all || nodes.contains(node)) {
+            self.kill(node, "its node is stopped for a restore", RESTART);
         }
-        for &node in nodes.iter().filter(|_| form.has_new_disks && !is_repeating) {
-            match begun {
-                None => self.wipe(node, RESTART),
-                Some(_) => self.replace_disk(node, Disk::default()),
+        if !form.has_new_disks || restoration.is_repeating {
+            return;
+        }
+        for &node in nodes {
+            if restoration.has_begun {
+                self.replace_disk(node, Disk::default());
+            } else {
+                self.erase(node);
             }
         }
     }
 
     /// The operator deletes the marks, as their error says. A member whose directory has begun to change gets an empty one.
     fn give_up(&mut self, restoration: &Restoration) {
-        let earlier = self
-            .service
-            .iter()
-            .flat_map(|it| &it.restorations)
-            .flat_map(|it| &it.todo);
-        let earlier = Vec::from_iter(earlier.map(|(node, _)| *node));
-        for (node, _) in restoration
-            .todo
-            .iter()
-            .filter(|(node, _)| !earlier.contains(node))
-        {
-            if restoration.begun.is_some() {
-                self.wipe(*node, RESTART);
+        for &(node, _) in &restoration.todo {
+            let mut earlier = self.served().restorations.iter();
+            if earlier.any(|earlier| earlier.will_reach(node)) {
+                continue;
             }
-            self.delete_mark(*node);
+            if restoration.has_begun {
+                self.erase(node);
+            }
+            self.delete_mark(node);
         }
     }
 
     fn delete_mark(&mut self, node: usize) {
         let mut computer = self.nodes[node].computer();
-        if computer
-            .disk
-            .remove(&Path::new(DIRECTORY).join(RESTORING))
-            .is_ok()
-        {
+        let mark = Path::new(DIRECTORY).join(RESTORING);
+        if computer.disk.remove(&mark).is_ok() {
             computer.reboot();
         }
     }
 
-    fn files_of(&self, node: usize) -> BTreeMap<String, u32> {
-        self.nodes[node]
-            .computer()
-            .disk
-            .contents(DIRECTORY.as_ref())
+    fn files_of(&self, node: usize) -> Contents {
+        let computer = self.nodes[node].computer();
+        computer.disk.contents(DIRECTORY.as_ref())
     }
 
-    /// Runs one command, judges it, and notes what it has done.
+    /// Runs one command, and notes what it has done.
     fn run_restore(
         &mut self,
         restoration: &mut Restoration,
         nodes: &[usize],
     ) -> Result<Exit, String> {
-        let (form, interruption) = (restoration.form, restoration.interruption.take());
+        let form = restoration.form;
+        let interruption = restoration.interruption.take();
         let choices = Choices {
-            rejoins: form.reach == Reach::Rejoin,
+            rejoins: restoration.rejoins(),
             replaces: form.replaces || restoration.is_repeating,
             keeps_program: form.keeps_program,
         };
-        let names = Vec::from_iter(nodes.iter().map(|it| self.cluster.nodes[*it].clone()));
-        let before = Vec::from_iter(nodes.iter().map(|it| self.files_of(*it)));
+        let names = Vec::from_iter(nodes.iter().map(|node| self.cluster.nodes[*node].clone()));
+        let before = Vec::from_iter(nodes.iter().map(|node| self.files_of(*node)));
         let has_trouble = nodes
             .iter()
-            .any(|it| self.nodes[*it].computer().has_trouble());
+            .any(|node| self.nodes[*node].computer().has_trouble());
         let shell = self.interrupted_shell(Some(&restoration.source), interruption);
-        let result = shell.restore(
-            &self.plan(restoration.version)?,
-            &names,
-            choices,
-            form.salvages,
-        );
+        let plan = self.plan(restoration.version)?;
+        let result = shell.restore(&plan, &names, choices, form.salvages);
         let point = self.locate_command("restore", restoration.dumped);
         let exit = match &result {
             _ if !shell.os.is_alive() => Exit::Unknown,
@@ -297,63 +306,45 @@ impl World<'_> {
             Err(_) => Exit::Refusal,
         };
         let command = format!("restore --name {}", names.join(","));
-        let loses_power = self.end_process(
-            &shell.os,
-            &command,
-            result.as_ref().err().map(|it| &it.failed),
-            interruption,
-        );
+        let failed = result.as_ref().err().map(|stopped| &stopped.failed);
+        let loses_power = self.end_process(&shell.os, &command, failed, interruption);
         restoration.attempts += 1;
         for (&node, before) in nodes.iter().zip(before) {
-            match self.judge_directory(node, before, exit, has_trouble, loses_power) {
-                Ok(Effect::None) => {}
-                Ok(effect) => self.note_effect(restoration, node, effect, point.unwrap_or(ROOT)),
-                Err(lie) => self.catch_lie(&command, lie),
+            let change = DirectoryChange {
+                has_trouble,
+                ..self.compare_directory(node, before, loses_power)
+            };
+            self.report(Event::Command(CommandEvent::Restore(node, exit, change)));
+            let effect = Effect::of(exit, change);
+            if (exit, effect) == (Exit::Unknown, Effect::Restored) {
+                self.nodes[node].computer().reboot();
+            }
+            if effect != Effect::None {
+                self.note_effect(restoration, node, effect, point.unwrap_or(ROOT));
             }
         }
         Ok(exit)
     }
 
-    /// With `has_trouble`, the disk may have refused calls. A refusal can then have cleaned up what a crash had left.
-    fn judge_directory(
+    fn compare_directory(
         &mut self,
         node: usize,
-        mut before: BTreeMap<String, u32>,
-        exit: Exit,
-        has_trouble: bool,
+        mut before: Contents,
         loses_power: bool,
-    ) -> Result<Effect, &'static str> {
+    ) -> DirectoryChange {
         let mut after = self.files_of(node);
-        let [was_marked, has_mark] =
-            [&mut before, &mut after].map(|it| it.remove(RESTORING).is_some());
+        let has_moved_mark =
+            before.remove(RESTORING).is_some() != after.remove(RESTORING).is_some();
         if loses_power {
-            self.nodes[node].computer().lose_power();
+            self.cut_power(node);
         }
-        let (is_marked, identity) = (self.is_marked(node), self.files_of(node).remove("identity"));
-        let is_restored = before != after
-            && !is_marked
-            && identity.is_some()
-            && identity.as_ref() != before.get("identity");
-        match exit {
-            Exit::Success if is_restored => Ok(Effect::Restored),
-            Exit::Success => {
-                Err("succeeds, but the member does not have its new state, or may not start")
-            }
-            Exit::Refusal if was_marked != has_mark || before != after && !has_trouble => {
-                Err("refuses, but has changed the directory")
-            }
-            Exit::Refusal => Ok(Effect::None),
-            Exit::Unknown if before == after => Ok(Effect::None),
-            // Until the removal of the mark is synced, a power cut can bring it back. So the operator does not rely on it.
-            Exit::Unknown if is_marked || is_restored && has_trouble => Ok(Effect::Partial),
-            Exit::Unknown if is_restored => {
-                self.nodes[node].computer().reboot();
-                Ok(Effect::Restored)
-            }
-            Exit::Unknown if has_trouble => Ok(Effect::None),
-            Exit::Unknown => {
-                Err("is interrupted halfway, but the member can start without the new state")
-            }
+        let identity = self.files_of(node).remove("identity");
+        DirectoryChange {
+            has_changed: before != after,
+            has_moved_mark,
+            is_marked: self.is_marked(node),
+            has_new_identity: identity.is_some() && identity.as_ref() != before.get("identity"),
+            has_trouble: false,
         }
     }
 
@@ -364,108 +355,30 @@ impl World<'_> {
         effect: Effect,
         point: usize,
     ) {
-        let (rejoins, is_first) = (
-            restoration.form.reach == Reach::Rejoin,
-            restoration.begun.is_none(),
-        );
-        let begun = *restoration.begun.get_or_insert((point, self.time));
+        let is_first = !std::mem::replace(&mut restoration.has_begun, true);
         self.forget_epochs(node);
-        restoration
-            .todo
-            .retain(|(other, _)| *other != node || effect != Effect::Restored);
-        let Some(served) = &mut self.service else {
-            return;
-        };
-        if rejoins {
-            served.members[node].restored = None;
-            // The operator has asked for the cluster of the backup.
-            if served.is_backup_outdated && restoration.form.origin == Origin::Backup {
-                served.members[node].fate = Fate::Left;
-            }
-            return served.note_damage(node);
+        if effect == Effect::Restored {
+            restoration.skip(node);
+        }
+        if restoration.rejoins() {
+            let is_from_backup = restoration.form.origin == Origin::Backup;
+            return self.report(Event::Choice(Choice::Rejoin {
+                node,
+                is_from_backup,
+            }));
         }
         if is_first {
-            served.start_over(point, restoration.version, node, self.time);
-            let listed = served.listed;
+            self.replace_cluster(Some(point), restoration.version, node);
             self.count("restores");
             // An earlier restore may have marked members that this one will empty or never reach.
-            for other in (0..listed)
-                .filter(|it| *it != node && restoration.todo.iter().all(|(todo, _)| todo != it))
-            {
-                self.delete_mark(other);
+            for other in 0..self.roster().listed {
+                if other != node && !restoration.will_reach(other) {
+                    self.delete_mark(other);
+                }
             }
         }
         if effect == Effect::Restored {
-            self.renew(
-                node,
-                Member {
-                    fate: Fate::Renewed,
-                    restored: Some(begun),
-                    ..Member::default()
-                },
-            );
-            if let Some(served) = &mut self.service {
-                served.ledger.add_holder(&served.history, point, node);
-            }
-        }
-    }
-}
-
-impl Served<'_> {
-    /// The operator has given the old cluster up, for a new one that begins at this point.
-    fn start_over(&mut self, point: usize, version: usize, first: usize, time: u64) {
-        self.ledger.restart(point, time, first);
-        self.orders.start_over(self.listed);
-        self.backups.clear();
-        self.restorations.clear();
-        (self.needs_restore, self.is_backup_outdated) = (false, true);
-        for member in &mut self.members[..self.listed] {
-            (member.fate, member.awaits_data, member.is_destroyed) = (Fate::Left, true, false);
-            (member.version, member.deploy, member.wrong_list) = (version, None, None);
-            (member.standing, member.must_join, member.restored) = (Standing::Member, false, None);
-        }
-    }
-
-    /// A member has accepted a peer, so both belong to one cluster.
-    pub(super) fn share_fate(&mut self, own: usize, peer: usize) {
-        let (theirs, is_blank) = (self.members[peer].fate, self.members[own].is_blank);
-        match (self.members[own].fate, theirs) {
-            (Fate::Left | Fate::Open, Fate::Renewed) => {
-                self.members[own].fate = Fate::Renewed;
-                let restorations = self
-                    .restorations
-                    .iter_mut()
-                    .filter(|it| it.begun.is_some() && it.form.reach != Reach::Rejoin);
-                restorations.for_each(|it| it.todo.retain(|(node, _)| *node != own));
-            }
-            (Fate::Open, Fate::Left) if is_blank => self.members[own].fate = Fate::Left,
-            _ => {}
-        }
-    }
-
-    /// Checks the first answer of a member that was restored.
-    pub(super) fn check_restored(
-        &mut self,
-        node: usize,
-        name: &str,
-        point: usize,
-    ) -> Result<(), (Wrong, String)> {
-        let Some((source, began)) = self.members[node].restored.take() else {
-            return Ok(());
-        };
-        let later = self.history.ancestry(point).take_while(|it| *it > source);
-        let mut old = later
-            .filter(|it| self.history.points[*it].at < began)
-            .flat_map(|it| self.history.steps(it));
-        match old.find_map(|step| step.call) {
-            None => Ok(()),
-            Some(id) => Err((
-                Wrong::Kept,
-                format!(
-                    "{name} was restored, but answers with {}, which is from after the source and before the restore",
-                    self.describe(id)
-                ),
-            )),
+            self.renew(node, MemberEvent::Restored);
         }
     }
 }

@@ -1,16 +1,17 @@
 //! Begins and ends the faults of whole nodes: outages and clock steps.
 
-use super::World;
-use super::queue::Event;
 use crate::computer::Disk;
+use crate::judge::Fault;
 use crate::log::{Entry, Sort};
 use crate::schedule::{Outage, Restart};
+use crate::world::World;
+use crate::world::queue::Event;
 
 /// How long after a partition a server may need to get its vote back, in microseconds.
 const READMISSION: u64 = 1_000_000;
 
 /// An outage that has begun.
-pub(super) struct Active {
+pub(in crate::world) struct Active {
     node: usize,
     kind: Outage,
     backup: Option<Disk>,
@@ -18,7 +19,7 @@ pub(super) struct Active {
 
 impl World<'_> {
     /// Begins the outage with this index in the schedule. Returns false if it has to wait.
-    pub(super) fn begin_outage(
+    pub(in crate::world) fn begin_outage(
         &mut self,
         index: usize,
         node: usize,
@@ -41,9 +42,7 @@ impl World<'_> {
             Outage::HungSync => self.nodes[node].computer().hung_until = self.time + lasts,
             Outage::LostDisk { down } => {
                 ends = Some(self.time + down + lasts);
-
-                self.halt(node, "its node loses its disk", down);
-                self.replace_disk(node, Disk::default());
+                self.wipe(node, down);
             }
             Outage::StaleDisk { age, down } => {
                 ends = Some(self.time + age + down + lasts);
@@ -59,7 +58,9 @@ impl World<'_> {
             }
             Outage::SlowSync { .. } | Outage::Deaf | Outage::DeafTo(_) | Outage::Mute => {}
         }
-        self.outages.insert(index, Active { node, kind, backup });
+        self.faults
+            .outages
+            .insert(index, Active { node, kind, backup });
         if let Some(ends) = ends {
             self.queue.push(ends, Event::Heal { index });
         }
@@ -69,7 +70,11 @@ impl World<'_> {
     fn may_begin(&self, node: usize, kind: Outage) -> bool {
         let is_slow = |kind| matches!(kind, Outage::SlowSync { .. });
         if is_slow(kind) {
-            !self.outages.values().any(|active| is_slow(active.kind))
+            !self
+                .faults
+                .outages
+                .values()
+                .any(|active| is_slow(active.kind))
         } else {
             self.can_spare(node)
         }
@@ -77,7 +82,6 @@ impl World<'_> {
 
     /// Switches the lasting effects of an outage on or off.
     fn apply(&mut self, node: usize, kind: Outage, is_on: bool) {
-        self.changed = self.time;
         if let Outage::SlowSync { takes, everywhere } = kind {
             let slow = if everywhere {
                 &self.cluster.at_risk[..]
@@ -87,9 +91,11 @@ impl World<'_> {
             for node in slow {
                 self.nodes[*node].computer().slow_by = if is_on { takes } else { 0 };
             }
+            self.inject(node, Fault::SlowDisk);
             return;
         }
         self.nodes[node].is_impaired = is_on;
+        self.inject(node, Fault::Outage { is_on });
         if kind == Outage::Pause && self.cluster.additions.faults.slow_handlers {
             for other in (0..self.nodes.len()).filter(|other| *other != node) {
                 let event = Event::Busy {
@@ -101,7 +107,7 @@ impl World<'_> {
             }
         }
         for (from, to) in self.cut_links(node, kind) {
-            self.net.cut(from, to, is_on);
+            self.cut_link(from, to, is_on);
         }
     }
 
@@ -138,19 +144,19 @@ impl World<'_> {
     }
 
     /// Crashes a node, and replaces its data with the backup.
-    pub(super) fn restore(&mut self, index: usize, down: u64) {
-        let active = self.outages.get_mut(&index);
+    pub(in crate::world) fn restore(&mut self, index: usize, down: u64) {
+        let active = self.faults.outages.get_mut(&index);
         let Some((node, Some(backup))) = active.map(|active| (active.node, active.backup.take()))
         else {
             return;
         };
-        self.halt(node, "its node is restored from the backup", down);
+        self.kill(node, "its node is restored from the backup", down);
         self.replace_disk(node, backup);
     }
 
     /// Ends an outage.
-    pub(super) fn heal(&mut self, index: usize) -> Result<(), String> {
-        let Some(&Active { node, kind, .. }) = self.outages.get(&index) else {
+    pub(in crate::world) fn heal(&mut self, index: usize) -> Result<(), String> {
+        let Some(&Active { node, kind, .. }) = self.faults.outages.get(&index) else {
             return Ok(());
         };
         // The node counts as out until it has had a chance to be readmitted.
@@ -161,6 +167,7 @@ impl World<'_> {
         if loses_votes
             && self
                 .faults
+                .planned
                 .has_cut_since(self.time.saturating_sub(READMISSION))
         {
             self.queue
@@ -171,19 +178,19 @@ impl World<'_> {
         if kind == Outage::Pause {
             self.resume(node)?;
         }
-        self.outages.remove(&index);
+        self.faults.outages.remove(&index);
         self.apply(node, kind, false);
         self.start_due_faults()
     }
 
     /// Ends a pause.
-    pub(super) fn resume(&mut self, node: usize) -> Result<(), String> {
+    pub(in crate::world) fn resume(&mut self, node: usize) -> Result<(), String> {
         let backlog = self.nodes[node].backlog.take().unwrap_or_default();
         backlog.into_iter().try_for_each(|event| self.step(event))
     }
 
     /// Tells the processes of a node that another node has become busy, or is no longer.
-    pub(super) fn announce_busy(
+    pub(in crate::world) fn announce_busy(
         &mut self,
         node: usize,
         peer: usize,
@@ -202,25 +209,30 @@ impl World<'_> {
     }
 
     /// Keeps an event for later if it is for a paused node, and returns whether it is.
-    pub(super) fn defer(&mut self, event: Event) -> bool {
+    pub(in crate::world) fn defer(&mut self, event: Event) -> bool {
         let node = match event {
             Event::Deliver { from, to, .. } => {
-                let [from, to] = [from, to].map(|end| self.homes[usize::from(end)]);
-                if self.net.is_cut(from.into(), to.into()) {
+                let [from, to] = [from, to].map(|end| self.cluster.node_of(end.into()));
+                if self.net.is_cut(from, to) {
                     return false;
                 }
                 to
             }
-            Event::Piece { to: member, .. } => self.homes[usize::from(member)],
-            Event::Turn { node } | Event::Call { node } | Event::Busy { node, .. } => node,
+            Event::Piece { to: member, .. } => self.cluster.node_of(member.into()),
+            Event::Turn { node } | Event::Call { node } | Event::Busy { node, .. } => node.into(),
             _ => return false,
         };
-        let backlog = self.nodes[usize::from(node)].backlog.as_mut();
+        let backlog = self.nodes[node].backlog.as_mut();
         backlog.map(|backlog| backlog.push(event)).is_some()
     }
 
     /// Sets a node's wall clock. Returns false if that has to wait.
-    pub(super) fn step_clock(&mut self, node: usize, error: i64, restart: Option<Restart>) -> bool {
+    pub(in crate::world) fn step_clock(
+        &mut self,
+        node: usize,
+        error: i64,
+        restart: Option<Restart>,
+    ) -> bool {
         let before = self.nodes[node].wall_error;
         match restart {
             Some(_) if !self.can_spare(node) => return false,
@@ -232,7 +244,7 @@ impl World<'_> {
                 self.stop(node, down);
             }
             Some(Restart { down, .. }) => {
-                self.halt(node, "its node restarts", down);
+                self.kill(node, "its node restarts", down);
                 self.nodes[node].wall_error = error;
             }
             None => {
@@ -246,7 +258,7 @@ impl World<'_> {
         true
     }
 
-    pub(super) fn note_node(&mut self, node: usize, text: &str) {
+    pub(in crate::world) fn note_node(&mut self, node: usize, text: &str) {
         let text = format!("node {}: {text}", self.cluster.nodes[node]);
         self.note(Entry::All {
             sort: Sort::Host,

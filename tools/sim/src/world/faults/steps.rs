@@ -3,20 +3,21 @@
 //! In a service, each step happens at its time, whatever else is wrong. With a cluster file, nobody would repair a lost majority,
 //! so a step waits until `faults.at_most_down` allows it.
 
-use super::World;
-use super::queue::Event;
-use super::start::DIRECTORY;
 use crate::cluster::Cluster;
 use crate::computer::{Disk, Ending};
+use crate::judge::Fault;
 use crate::log::{Entry, Sort};
 use crate::random::Random;
 use crate::schedule::{Happening, Schedule};
 use crate::story::{Act, Step, Story};
+use crate::world::World;
+use crate::world::queue::Event;
+use crate::world::start::DIRECTORY;
 use std::collections::BTreeMap;
 
 /// How far the story has progressed.
 #[derive(Default)]
-pub(super) struct Plot {
+pub(in crate::world) struct Plot {
     next: usize,
     active: usize,
     /// By node: an old copy of its disk, and when that was taken.
@@ -24,7 +25,11 @@ pub(super) struct Plot {
 }
 
 /// Whether to remember all states and promises. That takes time, and cannot follow a state through a fault inside its process.
-pub(super) fn checks_states(cluster: &Cluster, schedule: &Schedule, story: &Story) -> bool {
+pub(in crate::world) fn checks_states(
+    cluster: &Cluster,
+    schedule: &Schedule,
+    story: &Story,
+) -> bool {
     let corrupts = schedule
         .planned
         .iter()
@@ -39,23 +44,22 @@ pub(super) fn checks_states(cluster: &Cluster, schedule: &Schedule, story: &Stor
 }
 
 impl World<'_> {
-    pub(super) fn is_story_over(&self) -> bool {
-        self.plot.next == self.story.steps.len() && self.plot.active == 0
+    pub(in crate::world) fn is_story_over(&self) -> bool {
+        self.faults.plot.next == self.story.steps.len() && self.faults.plot.active == 0
     }
 
-    pub(super) fn start_due_steps(&mut self) -> Result<(), String> {
-        while let Some(step) = self.story.steps.get(self.plot.next)
+    pub(in crate::world) fn start_due_steps(&mut self) -> Result<(), String> {
+        while let Some(step) = self.story.steps.get(self.faults.plot.next)
             && self.is_due(step)
         {
             self.queue.push(
                 self.time + step.lasts.0,
                 Event::StepEnds {
-                    index: self.plot.next,
+                    index: self.faults.plot.next,
                 },
             );
-            (self.plot.next, self.plot.active, self.changed) =
-                (self.plot.next + 1, self.plot.active + 1, self.time);
-            self.nodes[step.node].troubles += 1;
+            self.faults.plot.next += 1;
+            self.begin_trouble(step.node);
             self.count(step.act.key());
             self.note(Entry::All {
                 sort: Sort::Host,
@@ -64,6 +68,13 @@ impl World<'_> {
             self.begin_step(step)?;
         }
         Ok(())
+    }
+
+    /// The node counts as down until its [`Event::Healed`].
+    fn begin_trouble(&mut self, node: usize) {
+        self.nodes[node].troubles += 1;
+        self.faults.plot.active += 1;
+        self.inject(node, Fault::Outage { is_on: true });
     }
 
     fn is_due(&self, step: &Step) -> bool {
@@ -81,7 +92,7 @@ impl World<'_> {
                 }
                 _ => {
                     self.nodes[step.node].troubles > 0
-                        && self.plot.active as u32 == self.nodes[step.node].troubles
+                        && self.faults.plot.active as u32 == self.nodes[step.node].troubles
                         && !self.nodes.iter().any(|node| node.is_impaired)
                         || self.can_spare(step.node)
                 }
@@ -99,37 +110,35 @@ impl World<'_> {
     ) -> Result<(), String> {
         match *act {
             Act::Stop => self.stop(node, lasts.0),
-            Act::Kill => self.halt(node, "its node is killed", lasts.0),
+            Act::Kill => self.kill(node, "its node is killed", lasts.0),
             Act::PowerCut { everywhere } => {
                 for node in if everywhere {
                     self.cluster.at_risk.clone()
                 } else {
                     vec![node]
                 } {
-                    self.halt(node, "its node loses power", lasts.0);
-                    self.nodes[node].computer().lose_power();
+                    self.kill(node, "its node loses power", lasts.0);
+                    self.cut_power(node);
                 }
             }
             Act::Damage { draw } => {
                 // The step may have been postponed past its restart. The damage would then stay hidden until another node has some too.
                 if self.service.is_none() && !self.is_down(node) {
                     let down = self.cluster.config.faults.restart.ends()[0].0;
-                    self.halt(node, "its node is killed", down);
+                    self.kill(node, "its node is killed", down);
                 }
                 let text = self.nodes[node]
                     .computer()
                     .disk
                     .damage(DIRECTORY.as_ref(), &mut Random::new(draw.into(), 0));
                 self.note_node(node, &text);
-                self.members_of(node)
-                    .for_each(|it| self.promises[it].excuse_waiting());
-                self.service.iter_mut().for_each(|it| it.note_damage(node));
+                self.inject(node, Fault::Damage);
             }
             Act::Wipe => self.wipe(node, lasts.0),
             Act::Twin { is_clone } => self.start_twin(node, is_clone)?,
             Act::OldCopy => {
                 let disk = self.nodes[node].computer().copy().disk;
-                self.plot.copies.insert(node, (disk, self.time));
+                self.faults.plot.copies.insert(node, (disk, self.time));
             }
             Act::StaleFile { is_empty } => {
                 self.nodes[node].has_stale_file = true;
@@ -149,12 +158,6 @@ impl World<'_> {
             _ => self.switch_fault(node, act, true),
         }
         Ok(())
-    }
-
-    pub(super) fn wipe(&mut self, node: usize, down: u64) {
-        self.halt(node, "its node loses its disk", down);
-        self.replace_disk(node, Disk::default());
-        self.service.iter_mut().for_each(|it| it.note_wipe(node));
     }
 
     /// Switches a lasting fault on or off.
@@ -179,25 +182,26 @@ impl World<'_> {
             Act::LowMemory { bytes } => self.nodes[node].computer().memory = is_on.then_some(bytes),
             Act::Isolate => {
                 for other in 0..self.nodes.len() {
-                    self.net.cut(node, other, is_on);
-                    self.net.cut(other, node, is_on);
+                    self.cut_link(node, other, is_on);
+                    self.cut_link(other, node, is_on);
                 }
             }
             Act::WrongClock { seconds } => {
                 self.nodes[node].wall_error = seconds * 1_000_000 * i64::from(is_on);
+                self.inject(node, Fault::WrongClock { is_on });
                 self.nudge(node);
             }
             _ => {}
         }
     }
 
-    pub(super) fn end_step(&mut self, index: usize) -> Result<(), String> {
+    pub(in crate::world) fn end_step(&mut self, index: usize) -> Result<(), String> {
         let &Step { node, ref act, .. } = &self.story.steps[index];
         match act {
             Act::Pause => self.resume(node)?,
-            Act::Twin { .. } => _ = self.twins.remove(&node),
+            Act::Twin { .. } => _ = self.faults.twins.remove(&node),
             Act::OldCopy => {
-                if let Some((disk, taken)) = self.plot.copies.remove(&node) {
+                if let Some((disk, taken)) = self.faults.plot.copies.remove(&node) {
                     self.put_copy_back(node, disk, taken);
                 }
             }
@@ -221,10 +225,9 @@ impl World<'_> {
     }
 
     /// A node that has had to wait for its peers gets its time to recover from now on.
-    pub(super) fn begin_late_healing(&mut self, node: usize) {
+    pub(in crate::world) fn begin_late_healing(&mut self, node: usize) {
         if self.service.is_none() {
-            self.nodes[node].troubles += 1;
-            self.plot.active += 1;
+            self.begin_trouble(node);
             self.queue.push(
                 self.time + self.cluster.config.faults.lasts.ends()[1].0,
                 Event::Healed { node: node as u16 },
@@ -232,9 +235,10 @@ impl World<'_> {
         }
     }
 
-    pub(super) fn end_healing(&mut self, node: usize) -> Result<(), String> {
+    pub(in crate::world) fn end_healing(&mut self, node: usize) -> Result<(), String> {
         self.nodes[node].troubles -= 1;
-        (self.plot.active, self.changed) = (self.plot.active - 1, self.time);
+        self.faults.plot.active -= 1;
+        self.inject(node, Fault::Outage { is_on: false });
         self.start_due_faults()
     }
 }

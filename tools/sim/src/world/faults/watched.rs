@@ -1,7 +1,7 @@
 //! A run under a campaign that flips bits in the nodes' own code. The node that it hits may fail in any way, but must harm no other.
 
-use super::World;
-use crate::check::history::Wrong;
+use crate::judge::{Event, Failure, Fault, Flips, NodeEvent};
+use crate::world::World;
 use pasc_core::header;
 use pasc_core::instance::Instance;
 use pasc_host::compact::EPOCH_GAP;
@@ -15,10 +15,10 @@ const DOWN: u64 = 100_000;
 /// A real node checks the answers on each client's connection, and stops if one is missing, repeated or damaged. That code comes with
 /// the sockets, which the simulator lacks, so this imitates it.
 #[derive(Default)]
-pub(super) struct Answers {
+pub(in crate::world) struct Answers {
     /// By process and client, the numbers of the outputs that have not left yet.
     expected: HashMap<(Vec<u8>, Vec<u8>), VecDeque<u64>>,
-    pub(super) is_broken: bool,
+    pub(in crate::world) is_broken: bool,
 }
 
 impl Answers {
@@ -31,12 +31,12 @@ impl Answers {
         self.expected.entry(key).or_default()
     }
 
-    pub(super) fn expect(&mut self, frame: &[u8], number: u64) {
+    pub(in crate::world) fn expect(&mut self, frame: &[u8], number: u64) {
         self.queue(frame).push_back(number);
     }
 
     /// Whether this answer may leave.
-    pub(super) fn admit(&mut self, frame: &[u8]) -> bool {
+    pub(in crate::world) fn admit(&mut self, frame: &[u8]) -> bool {
         let expected = self.queue(frame).pop_front();
         self.is_broken |= expected != Frame::parse(frame).ok().map(|it| it.number);
         !self.is_broken
@@ -45,7 +45,7 @@ impl Answers {
 
 /// Ends [`World::expose`], and returns the node that has run. The caller's `node` has shared the stack with that node's code, where a
 /// stray write can change it. The simulator would then blame a healthy node.
-pub(super) fn end_exposure(exposed: Scope, node: usize) -> usize {
+pub(in crate::world) fn end_exposure(exposed: Scope, node: usize) -> usize {
     let running = watch::running_node();
     drop(exposed);
     running
@@ -55,23 +55,23 @@ pub(super) fn end_exposure(exposed: Scope, node: usize) -> usize {
 
 impl World<'_> {
     /// Whether a frame goes from a server to a client, or to a process that stands for one, in a run that checks [`Answers`].
-    pub(super) fn is_watched_answer(&self, node: usize, frame: &[u8]) -> bool {
+    pub(in crate::world) fn is_watched_answer(&self, node: usize, frame: &[u8]) -> bool {
         let is_server = |node: usize| self.cluster.at_risk.contains(&node);
         let receiver = || self.directory.get(header::destination(frame)?);
         watch::watcher().is_some()
             && is_server(node)
-            && receiver().is_some_and(|it| !is_server(self.homes[usize::from(*it)].into()))
+            && receiver().is_some_and(|it| !is_server(self.cluster.node_of((*it).into())))
     }
 
     /// Does what the campaign wants before an event at this time. Returns whether the run goes on.
-    pub(super) fn obey_watcher(&mut self, time: u64) -> bool {
+    pub(in crate::world) fn obey_watcher(&mut self, time: u64) -> bool {
         match watch::watcher().map_or(Wish::GoOn, |it| it.before_event(time)) {
             Wish::GoOn => {}
             Wish::Restart(node) if self.is_down(node) => {}
             Wish::Restart(node) => {
                 // The downtime starts now. If it started at the previous event, the node could boot in the past.
                 self.time = time;
-                self.halt(node, "its node is killed", DOWN);
+                self.kill(node, "its node is killed", DOWN);
             }
             Wish::End => {
                 self.settings.until = Some(self.time);
@@ -82,20 +82,19 @@ impl World<'_> {
     }
 
     /// Faults may hit this node's code until the result is dropped.
-    pub(super) fn expose(&self, node: usize) -> Scope {
+    pub(in crate::world) fn expose(&self, node: usize) -> Scope {
         match self.cluster.at_risk.contains(&node) {
             true => watch::enter_node(node),
             false => watch::enter_simulator(),
         }
     }
 
-    /// Whether a fault may have left something in a node.
-    pub(super) fn is_touched(&self, node: usize) -> bool {
-        watch::victim() == Some(node) || self.members_of(node).any(|it| self.hosts[it].is_touched())
-    }
-
     /// A fault can garble the note by which a node tells the simulator of a copy or a switch. The jump of the epoch shows both too.
-    pub(super) fn notice_unreported_copy(&mut self, member: usize, replica: &mut Instance) {
+    pub(in crate::world) fn notice_unreported_copy(
+        &mut self,
+        member: usize,
+        replica: &mut Instance,
+    ) {
         let node = self.cluster.node_of(member);
         if watch::victim() == Some(node)
             && replica.machine().epoch() >= self.hosts[member].epoch + EPOCH_GAP
@@ -105,13 +104,20 @@ impl World<'_> {
         }
     }
 
-    /// A node has found its state wrong. That must not come from a fault in another one.
-    pub(super) fn check_confinement(&mut self, node: usize, finding: &str) {
-        if let Some(victim) = watch::victim().filter(|_| !self.is_touched(node)) {
-            let [victim, name] = [victim, node].map(|it| &self.cluster.nodes[it]);
-            let text = format!("after a fault in {victim}, {name} reports: {finding}");
-            self.violate(Wrong::Confinement, text);
-        }
+    /// Tells the judge that a node has failed, and where bits have flipped. `why` is what the node says, if anything.
+    pub(in crate::world) fn report_failure(&mut self, node: usize, failure: Failure, why: &str) {
+        // The campaign injects its fault without telling the world.
+        let victim = watch::victim().inspect(|victim| self.inject(*victim, Fault::Flip));
+        let is_touched = self
+            .members_of(node)
+            .any(|process| self.hosts[process].is_touched());
+        let flips = Flips {
+            is_here: is_touched || victim == Some(node),
+            victim,
+        };
+        let separator = if why.is_empty() { "" } else { ": " };
+        let event = Event::Node(node, NodeEvent::Failed(failure, flips));
+        self.report_with(event, &format!("{separator}{why}"));
     }
 }
 
@@ -174,7 +180,7 @@ mod tests {
 
     #[test]
     fn a_restart_after_a_quiet_period_does_not_turn_time_back() {
-        let source = include_str!("../../../../examples/counter/counter.pasc");
+        let source = include_str!("../../../../../examples/counter/counter.pasc");
         let compiled = pasc_lang::compile(&pasc_lang::SourceFile::new("counter.pasc", source));
         let programs = vec![compiled.expect("it compiles").program];
         let config = parse(CLUSTER.parse().expect("it is TOML")).expect("it parses");

@@ -3,19 +3,19 @@
 //! Before the whole cluster is restored, clients are cut off from the moment the backup begins. So every write that they
 //! have seen must be in it, and the usual checks of their answers show whether it is.
 
-use super::World;
-use super::queue::Event;
-use super::shell::{BACKUP, Offers, Source};
-use crate::check::history::Wrong;
 use crate::computer::Disk;
+use crate::judge::{self, Choice, CommandEvent};
 use crate::schedule::Scope;
+use crate::world::World;
+use crate::world::queue::Event;
+use crate::world::shell::{BACKUP, BackupOptions, Offers, Source};
 use pasc_backup::commands::{Choices, Stopped};
 
 /// The time between two attempts, in microseconds.
 const RETRY: u64 = 50_000;
 
 /// A restore that has begun, and whose nodes are still running.
-pub(super) struct Restoring {
+pub(in crate::world) struct Restoring {
     scope: Scope,
     /// How long the cluster gets to recover, and the backup to begin.
     lasts: u64,
@@ -26,7 +26,13 @@ pub(super) struct Restoring {
 }
 
 impl World<'_> {
-    pub(super) fn begin_restore(&mut self, index: usize, node: usize, scope: Scope, lasts: u64) {
+    pub(in crate::world) fn begin_restore(
+        &mut self,
+        index: usize,
+        node: usize,
+        scope: Scope,
+        lasts: u64,
+    ) {
         let restoring = Restoring {
             scope,
             lasts,
@@ -35,18 +41,18 @@ impl World<'_> {
             offers: Offers::new([node].into_iter(), self.time, lasts),
             backup: None,
         };
-        self.restores.insert(index, restoring);
+        self.faults.restores.insert(index, restoring);
         self.cut_off_clients(scope, true);
     }
 
     /// Takes the next step. A node that never allows a backup is left alone.
-    pub(super) fn continue_restore(
+    pub(in crate::world) fn continue_restore(
         &mut self,
         index: usize,
         age: u64,
         down: u64,
     ) -> Result<(), String> {
-        let Some(mut restoring) = self.restores.remove(&index) else {
+        let Some(mut restoring) = self.faults.restores.remove(&index) else {
             return Ok(());
         };
         let (scope, lasts) = (restoring.scope, restoring.lasts);
@@ -59,7 +65,7 @@ impl World<'_> {
             };
             self.queue
                 .push(self.time + pause, Event::Backup { index, age, down });
-            self.restores.insert(index, restoring);
+            self.faults.restores.insert(index, restoring);
             return Ok(());
         }
         let at_risk = self.cluster.at_risk.iter();
@@ -85,10 +91,14 @@ impl World<'_> {
             std::mem::replace(&mut restoring.offers, again),
             &self.cluster.nodes[restoring.node],
         );
-        let taken =
-            self.shell(None)
-                .back_up(&self.plan(0)?, offers, Some(name), [true, false, true]);
-        self.check_loaded_states();
+        let options = BackupOptions {
+            only: Some(name),
+            replaces: true,
+            forces: false,
+            loads: true,
+        };
+        let taken = self.shell(None).back_up(&self.plan(0)?, offers, options);
+        self.report_loaded_states();
         let is_replica = taken
             .is_ok_and(|(archive, _)| archive.parts.iter().all(|it| it.part.verdict.is_replica));
         Ok(is_replica.then(|| self.operators_file(BACKUP).copy()))
@@ -98,9 +108,9 @@ impl World<'_> {
         let at_risk = &self.cluster.at_risk;
         let others = (0..self.nodes.len()).filter(|node| !at_risk.contains(node));
         for other in others.filter(|_| scope != Scope::Member) {
-            at_risk
-                .iter()
-                .for_each(|node| self.net.cut(*node, other, cuts));
+            for node in at_risk {
+                self.cut_link(*node, other, cuts);
+            }
         }
     }
 
@@ -117,7 +127,7 @@ impl World<'_> {
             *node < self.cluster.served && (*node == saver || scope != Scope::Member)
         });
         for &node in &nodes {
-            self.halt(node, "its node is stopped for a restore", down);
+            self.kill(node, "its node is stopped for a restore", down);
         }
         for node in nodes {
             match node == saver || scope == Scope::AllNodes {
@@ -126,8 +136,10 @@ impl World<'_> {
             }
         }
         if scope != Scope::Member {
-            // The new cluster decides the later slots again.
-            self.said.clear();
+            self.report(judge::Event::Choice(Choice::ReplaceCluster {
+                source: None,
+                first: saver,
+            }));
         }
         Ok(())
     }
@@ -145,11 +157,8 @@ impl World<'_> {
                 return Ok(());
             }
             Err(stopped) => {
-                let text = format!(
-                    "{} cannot be restored: {}",
-                    self.cluster.nodes[node], stopped.failed.text
-                );
-                self.violate(Wrong::Recovery, text);
+                let event = judge::Event::Command(CommandEvent::Unrestorable(node));
+                self.report_with(event, &format!(": {}", stopped.failed.text));
             }
             Ok(()) => {}
         }
@@ -179,9 +188,9 @@ impl World<'_> {
             false,
         );
         if shell.os.has_lost_power() {
-            self.nodes[node].computer().lose_power();
+            self.cut_power(node);
         }
-        self.check_loaded_states();
+        self.report_loaded_states();
         Ok(restored.map(drop))
     }
 }

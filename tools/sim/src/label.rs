@@ -1,6 +1,5 @@
 //! Messages and timers as people read them in logs and charts.
 
-use crate::cluster::Cluster;
 use pasc_traces::json;
 use pasc_vm::frame::Frame;
 use pasc_vm::timer::Order;
@@ -11,22 +10,6 @@ use pasc_vm::{Program, Value, wire};
 const MOST: usize = 100;
 
 /// A message: its name and fields.
-pub(crate) fn message(cluster: &Cluster, bytes: &[u8]) -> String {
-    let Ok(frame) = Frame::parse(bytes) else {
-        return "a damaged frame".to_owned();
-    };
-    of_frame(cluster, &frame)
-}
-
-pub(crate) fn of_frame(cluster: &Cluster, frame: &Frame) -> String {
-    let find = |kind: &crate::cluster::KindOf| of_program(&kind.program, frame);
-    cluster
-        .kinds
-        .iter()
-        .find_map(find)
-        .unwrap_or_else(|| "an unknown message".to_owned())
-}
-
 pub(crate) fn of_program(program: &Program, frame: &Frame) -> Option<String> {
     let types = &program.types;
     let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;

@@ -3,9 +3,9 @@
 //! It runs the real core on a computer of its own, and connects to the other nodes. Their links still lead to the member's address, so
 //! it gets no messages. Whatever it sends over a link that they accept reaches them in the member's name.
 
-use super::World;
-use super::queue::Event;
 use crate::computer::{Disk, Jobs, Os, Site};
+use crate::world::World;
+use crate::world::queue::Event;
 use pasc_core::copy::{Connect, CopyFailure, Inquiry};
 use pasc_core::error::Halt;
 use pasc_core::header;
@@ -29,7 +29,7 @@ const TURN: u64 = 100_000;
 const TURNS_PER_GREETING: u64 = 5;
 
 /// The jobs come first, because they must end before the core is dropped.
-pub(super) struct Twin {
+pub(in crate::world) struct Twin {
     jobs: Jobs,
     core: Core,
     os: Os,
@@ -47,8 +47,12 @@ impl Drop for Twin {
 
 impl World<'_> {
     /// A node has at most one twin.
-    pub(super) fn start_twin(&mut self, node: usize, is_clone: bool) -> Result<(), String> {
-        if self.twins.contains_key(&node) {
+    pub(in crate::world) fn start_twin(
+        &mut self,
+        node: usize,
+        is_clone: bool,
+    ) -> Result<(), String> {
+        if self.faults.twins.contains_key(&node) {
             return Ok(());
         }
         let mut computer = self.nodes[node].computer().copy();
@@ -89,7 +93,7 @@ impl World<'_> {
                 turns: 0,
                 hosts: BTreeSet::new(),
             };
-            self.twins.insert(node, twin);
+            self.faults.twins.insert(node, twin);
             self.queue
                 .push(self.time, Event::Twin { node: node as u16 });
         }
@@ -97,8 +101,8 @@ impl World<'_> {
     }
 
     /// A twin that fails is not started again.
-    pub(super) fn run_twin(&mut self, node: usize) -> Result<(), String> {
-        let Some(mut twin) = self.twins.remove(&node) else {
+    pub(in crate::world) fn run_twin(&mut self, node: usize) -> Result<(), String> {
+        let Some(mut twin) = self.faults.twins.remove(&node) else {
             return Ok(());
         };
         self.nodes[node].set_clocks(&twin.os, self.time);
@@ -124,7 +128,7 @@ impl World<'_> {
             self.deliver_from_twin(&twin, &frame)?;
         }
         twin.turns += 1;
-        self.twins.insert(node, twin);
+        self.faults.twins.insert(node, twin);
         let next = Event::Twin { node: node as u16 };
         self.queue.push(self.time + TURN, next);
         Ok(())
@@ -156,7 +160,7 @@ impl World<'_> {
         let [Some(from), Some(to)] = ends.map(|it| self.directory.get(it?).copied()) else {
             return Ok(());
         };
-        let target = usize::from(self.homes[usize::from(to)]);
+        let target = self.cluster.node_of(to.into());
         match twin.hosts.contains(&(target, self.nodes[target].life())) {
             true => self.receive(from, to, frame),
             false => Ok(()),

@@ -1,18 +1,19 @@
 //! Starts the faults of the schedule when they are due: crashes, partitions, failing disks and flipped bits.
 
-use super::World;
-use super::queue::Event;
 use crate::computer::{Call, Errors};
+use crate::judge::Fault;
 use crate::log::{Entry, Sort};
 use crate::random::Random;
 use crate::schedule::{Aim, Happening, Shape};
+use crate::world::World;
+use crate::world::queue::Event;
 
 /// How many partitions may be at a time.
 const MAX_CUTS: u32 = 2;
 
 /// How far the schedule has come.
 #[derive(Default)]
-pub(super) struct Faults {
+pub(super) struct Planned {
     /// The index of the next planned fault.
     next: usize,
     /// Faults that had to wait.
@@ -24,28 +25,24 @@ pub(super) struct Faults {
     mended: u64,
 }
 
-impl Faults {
+impl Planned {
     /// Whether a partition lasts, or has ended after this time.
-    pub(super) fn has_cut_since(&self, time: u64) -> bool {
+    pub(in crate::world) fn has_cut_since(&self, time: u64) -> bool {
         self.active_cuts > 0 || self.mended > time
-    }
-
-    pub(super) fn has_postponed(&self) -> bool {
-        !self.postponed.is_empty()
     }
 }
 
 impl World<'_> {
     /// Starts the faults that are due or had to wait, and notices when all have ended.
-    pub(super) fn start_due_faults(&mut self) -> Result<(), String> {
-        for index in std::mem::take(&mut self.faults.postponed) {
+    pub(in crate::world) fn start_due_faults(&mut self) -> Result<(), String> {
+        for index in std::mem::take(&mut self.faults.planned.postponed) {
             self.try_fault(index);
         }
-        while let Some(planned) = self.schedule.planned.get(self.faults.next)
+        while let Some(planned) = self.schedule.planned.get(self.faults.planned.next)
             && (self.outcome.operations >= u64::from(planned.after) || self.time >= planned.latest)
         {
-            self.faults.next += 1;
-            self.try_fault(self.faults.next - 1);
+            self.faults.planned.next += 1;
+            self.try_fault(self.faults.planned.next - 1);
         }
         self.start_due_steps()?;
         if self.service.is_some() {
@@ -54,19 +51,23 @@ impl World<'_> {
         // A fault that finds no process without one ahead is none that anybody has to recover from.
         let planned = &self.schedule.planned;
         let is_asc = |index: &usize| matches!(planned[*index].what, Happening::Asc { .. });
-        let settled = self.faults.next == planned.len()
-            && self.faults.postponed.iter().all(is_asc)
+        let settled = self.faults.planned.next == planned.len()
+            && self.faults.planned.postponed.iter().all(is_asc)
             && self.is_story_over()
             && self.nodes.iter().all(|node| node.stopping.is_none())
             && self.is_network_done();
-        if settled && self.down == 0 && self.faults.active_cuts == 0 && self.outages.is_empty() {
-            if self.well.is_none() {
-                self.well = Some(self.time);
+        if settled
+            && !(0..self.cluster.served).any(|node| self.is_down(node))
+            && self.faults.planned.active_cuts == 0
+            && self.faults.outages.is_empty()
+        {
+            if self.faults.calm_since.is_none() {
+                self.faults.calm_since = Some(self.time);
                 self.net.calm();
             }
             self.end_if_done();
         } else {
-            self.well = None;
+            self.faults.calm_since = None;
         }
         Ok(())
     }
@@ -79,9 +80,13 @@ impl World<'_> {
         self.net.is_calm() || is_answered || self.time >= self.cluster.config.faults.within.0
     }
 
+    pub(in crate::world) fn has_postponed_faults(&self) -> bool {
+        !self.faults.planned.postponed.is_empty()
+    }
+
     /// Whether the schedule still has such a fault.
-    pub(super) fn has_fault_ahead(&self, is_wanted: impl Fn(&Happening) -> bool) -> bool {
-        let ahead = &self.schedule.planned[self.faults.next..];
+    pub(in crate::world) fn has_fault_ahead(&self, is_wanted: impl Fn(&Happening) -> bool) -> bool {
+        let ahead = &self.schedule.planned[self.faults.planned.next..];
         ahead.iter().any(|planned| is_wanted(&planned.what))
     }
 
@@ -104,12 +109,12 @@ impl World<'_> {
         if done {
             self.outcome.happened.insert(index, self.time);
         } else {
-            self.faults.postponed.push(index);
+            self.faults.planned.postponed.push(index);
         }
     }
 
     fn node_of(&self, aim: Aim) -> usize {
-        match (aim, self.leader) {
+        match (aim, self.observer.leader) {
             (Aim::Leader(_), Some((leader, _)))
                 if self.cluster.at_risk.contains(&self.cluster.node_of(leader)) =>
             {
@@ -119,18 +124,18 @@ impl World<'_> {
         }
     }
 
-    pub(super) fn is_down(&self, node: usize) -> bool {
+    pub(in crate::world) fn is_down(&self, node: usize) -> bool {
         node < self.cluster.served && self.nodes[node].os.is_none()
     }
 
     /// Whether a node is down, or has an outage that counts as being down.
-    pub(super) fn is_out(&self, node: usize) -> bool {
+    pub(in crate::world) fn is_out(&self, node: usize) -> bool {
         let state = &self.nodes[node];
         state.is_impaired || state.troubles > 0 || state.stopping.is_some() || self.is_down(node)
     }
 
     /// Whether `faults.at_most_down` allows this node to fail now.
-    pub(super) fn can_spare(&self, node: usize) -> bool {
+    pub(in crate::world) fn can_spare(&self, node: usize) -> bool {
         let most = self.cluster.config.faults.at_most_down;
         let servers = self.cluster.at_risk.len();
         let most = most
@@ -140,18 +145,18 @@ impl World<'_> {
         out.count() < most && !self.is_out(node)
     }
 
-    pub(super) fn crash(&mut self, aim: Aim, down: u64) -> bool {
+    pub(in crate::world) fn crash(&mut self, aim: Aim, down: u64) -> bool {
         let node = self.node_of(aim);
         if !self.can_spare(node) {
             return false;
         }
         self.count("crashes");
-        self.halt(node, "its node crashes", down);
+        self.kill(node, "its node crashes", down);
         true
     }
 
     fn cut(&mut self, shape: &Shape, lasts: u64) -> bool {
-        if self.faults.active_cuts >= MAX_CUTS {
+        if self.faults.planned.active_cuts >= MAX_CUTS {
             return false;
         }
         let nodes = self.cluster.nodes.len();
@@ -182,14 +187,13 @@ impl World<'_> {
             }
         };
         for (from, to) in &links {
-            self.net.cut(*from, *to, true);
+            self.cut_link(*from, *to, true);
         }
         self.count("partitions");
-        self.faults.active_cuts += 1;
-        self.changed = self.time;
-        self.well = None;
-        let cut = self.faults.cuts.len() as u32;
-        self.faults.cuts.push(links);
+        self.faults.planned.active_cuts += 1;
+        self.faults.calm_since = None;
+        let cut = self.faults.planned.cuts.len() as u32;
+        self.faults.planned.cuts.push(links);
         self.queue.push(self.time + lasts, Event::Mend { cut });
         let text = format!("{} {text}", cut + 1);
         self.note(Entry::All {
@@ -200,13 +204,12 @@ impl World<'_> {
     }
 
     /// A partition ends.
-    pub(super) fn mend(&mut self, cut: usize) -> Result<(), String> {
-        for (from, to) in std::mem::take(&mut self.faults.cuts[cut]) {
-            self.net.cut(from, to, false);
+    pub(in crate::world) fn mend(&mut self, cut: usize) -> Result<(), String> {
+        for (from, to) in std::mem::take(&mut self.faults.planned.cuts[cut]) {
+            self.cut_link(from, to, false);
         }
-        self.faults.active_cuts -= 1;
-        self.faults.mended = self.time;
-        self.changed = self.time;
+        self.faults.planned.active_cuts -= 1;
+        self.faults.planned.mended = self.time;
         let text = format!("{} ends", cut + 1);
         self.note(Entry::All {
             sort: Sort::Cut,
@@ -232,7 +235,7 @@ impl World<'_> {
     }
 
     /// Faults that are ahead of a process that nothing comes for go on to the next one.
-    pub(super) fn aim_again(&mut self) {
+    pub(in crate::world) fn aim_again(&mut self) {
         let waiting = self.hosts.iter_mut().enumerate();
         let waiting: Vec<_> = waiting
             .filter_map(|(member, host)| Some((member, host.hit.take()?)))
@@ -254,6 +257,7 @@ impl World<'_> {
             once: true,
             ..Errors::default()
         });
+        self.inject(self.cluster.node_of(member), Fault::FailingCalls);
         self.count("disk");
         let what = if syncs { "sync" } else { "write" };
         self.at(member, Sort::Fault, format!("the next {what} fails"));
@@ -270,7 +274,7 @@ impl World<'_> {
     }
 
     /// Flips a bit in one copy of a state, or in all. Returns whether the process is running.
-    pub(super) fn flip(&mut self, member: usize, draw: u64, everywhere: bool) -> bool {
+    pub(in crate::world) fn flip(&mut self, member: usize, draw: u64, everywhere: bool) -> bool {
         let node = self.cluster.members.get(member).map(|it| it.node);
         let Some(machine) = node.and_then(|node| self.nodes[node].machine(member)) else {
             return false;
@@ -279,6 +283,7 @@ impl World<'_> {
             self.hosts[member].flip(machine, &mut Random::new(draw, 0xc0), everywhere)
         {
             self.at(member, Sort::Fault, text);
+            self.inject(self.cluster.node_of(member), Fault::Flip);
         }
         true
     }

@@ -3,16 +3,16 @@
 //! A mark directly follows its entry.
 
 use super::World;
-use crate::cluster::label;
 use crate::log::{Entry, Log, Sort};
 use pasc_vm::frame::Frame;
 
 impl World<'_> {
-    /// Marks two messages that should have been equal. Each comes with its sender.
-    pub(super) fn blame_messages(&mut self, first: (usize, Frame), second: (usize, Frame)) {
+    /// Marks two messages that should have been equal, and differ only in their bodies. Each comes with its sender.
+    pub(super) fn blame_messages(&mut self, sender: usize, body: &[u8], second: (usize, Frame)) {
+        let first = (sender, Frame { body, ..second.1 });
         let Some(log) = &mut self.log else { return };
         let [is_first, is_second] = [first, second].map(|(sender, frame)| {
-            let wanted = label::of_frame(self.cluster, &frame);
+            let wanted = self.cluster.label_of(&frame);
             move |(_, entry): &(u64, Entry)| matches!(entry, Entry::Sent { from, label, .. } if usize::from(*from) == sender && *label == wanted)
         });
         if let Some(index) = log.entries.iter().rposition(is_second) {

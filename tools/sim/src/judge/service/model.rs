@@ -1,11 +1,12 @@
 //! The program itself, on one machine that never fails. It gets the inputs of a history, and says what the answers must be.
 
-use super::Service;
-use super::history::{Change, History, ROOT};
+use super::history::{Change, History, Switch};
 use crate::config::ModeName;
+use crate::label;
+use crate::service::{Service, Version};
 use pasc_host::machine::{End, Machine, Restoring};
+use pasc_service::Step;
 use pasc_service::calls::Outcome;
-use pasc_service::{Step, Version};
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input, Outputs};
@@ -18,45 +19,48 @@ use std::collections::{BTreeMap, HashMap};
 const EARLY: u64 = 120_000_000;
 
 /// The outcome of a call, with the fingerprint and the body of its reply.
-pub(crate) type Expected = (Outcome, u64, Vec<u8>);
+pub(super) type Expected = (Outcome, u64, Vec<u8>);
 
 /// What is wrong with a history.
-pub(crate) enum Flaw {
-    /// Its name, and the call that has broken it, if it was one.
-    Invariant(String, Option<u64>),
-    /// The timer's order, and by how many microseconds.
-    EarlyTimer(Vec<u8>, u64),
+pub(super) enum Flaw {
+    Invariant {
+        name: String,
+        /// The call that has broken it, if it was one.
+        call: Option<u64>,
+        /// A line for each variable.
+        state: String,
+    },
     /// The id of the call.
     RanTwice(u64),
     /// The service has done what the program alone cannot; a phrase.
     Impossible(String),
 }
 
-pub(crate) struct Letter {
+pub(super) struct Letter {
     /// Where in the history it was sent.
-    pub(crate) point: usize,
-    pub(crate) fingerprint: u64,
-    pub(crate) body: Vec<u8>,
+    pub(super) point: usize,
+    pub(super) fingerprint: u64,
+    pub(super) body: Vec<u8>,
 }
 
 #[derive(Default)]
-pub(crate) struct Model {
+pub(super) struct Model {
     point: usize,
-    pub(crate) machine: Option<Machine>,
+    pub(super) machine: Option<Machine>,
     /// By the id of each call that went through the log.
-    pub(crate) results: HashMap<u64, Expected>,
+    pub(super) results: HashMap<u64, Expected>,
     /// By generation: when each timer that is set should fire in virtual time, and its order.
-    pub(crate) timers: BTreeMap<u64, (u64, Vec<u8>)>,
+    pub(super) timers: BTreeMap<u64, (u64, Vec<u8>)>,
     /// What has been sent to each reliable mailbox.
-    pub(crate) letters: HashMap<String, Vec<Letter>>,
-    /// Whether timers may fire at any time.
-    ignores_time: bool,
+    pub(super) letters: HashMap<String, Vec<Letter>>,
+    /// The order of the first timer that has fired early, and by how much.
+    pub(super) early_timer: Option<(Vec<u8>, u64)>,
     outputs: Batch,
 }
 
 /// The answer to a call that has failed. If it has reached a limit, only the error's code: the model is compiled without the service's
 /// module, so it can reach that limit at another place.
-pub(crate) fn comparable_failure(answer: &[u8]) -> Vec<u8> {
+pub(super) fn comparable_failure(answer: &[u8]) -> Vec<u8> {
     use ErrorCode::{ArenaFull, CallDepth, OutOfFuel, StateFull};
     let codes = [ArenaFull, CallDepth, OutOfFuel, StateFull].map(|it| it.code().into_bytes());
     let limit = codes.into_iter().find(|code| answer.starts_with(code));
@@ -68,27 +72,28 @@ fn impossible(why: impl ToString) -> Flaw {
 }
 
 impl Model {
-    pub(crate) fn new(ignores_time: bool) -> Model {
-        Model {
-            ignores_time,
-            ..Model::default()
-        }
+    pub(super) fn timer_name(&self, order: &[u8]) -> String {
+        let machine = self.machine.as_ref();
+        machine.map_or_else(String::new, |machine| {
+            label::timer(machine.program(), order)
+        })
     }
 
     /// Goes to a point, from the start if that is not ahead.
-    pub(crate) fn follow(
+    pub(super) fn follow(
         &mut self,
         history: &History,
         target: usize,
         service: &Service,
     ) -> Result<(), Flaw> {
         if !history.includes(target, self.point) {
-            *self = Model {
-                point: ROOT,
-                ..Model::new(self.ignores_time)
-            };
+            *self = Model::default();
         }
-        let path = Vec::from_iter(history.ancestry(target).take_while(|it| *it != self.point));
+        let path = Vec::from_iter(
+            history
+                .ancestry(target)
+                .take_while(|point| *point != self.point),
+        );
         for point in path.into_iter().rev() {
             let at = history.points[point].at;
             self.point = point;
@@ -96,8 +101,8 @@ impl Model {
                 Change::Steps(steps) => steps
                     .iter()
                     .try_for_each(|step| self.apply(step, at, service))?,
-                Change::Switch(index, version, time) => {
-                    self.switch(&service.versions[*index], version, *time)?
+                Change::Switch(switch) => {
+                    self.switch(&service.versions[history.points[point].version], switch)?
                 }
                 Change::Load(generator) => {
                     let machine = self
@@ -111,24 +116,25 @@ impl Model {
         Ok(())
     }
 
-    fn switch(&mut self, to: &super::Version, version: &Version, time: u64) -> Result<(), Flaw> {
-        let (program, options) = (&to.ordinary, version.options());
+    fn switch(&mut self, to: &Version, switch: &Switch) -> Result<(), Flaw> {
+        let program = &to.ordinary;
+        let options = &switch.options;
         let is_first = self.machine.is_none();
         let mut machine = match self.machine.take() {
-            None => Machine::start(ModeName::Plain, program, &options).map_err(impossible)?,
+            None => Machine::start(ModeName::Plain, program, options).map_err(impossible)?,
             Some(mut old) => {
                 // `on upgrade` sees the time of the last commit, which may have been one of the service's own.
-                old.set_time(time).map_err(impossible)?;
+                old.set_time(switch.time).map_err(impossible)?;
                 let restoring = Restoring::new(
                     ModeName::Plain,
                     program,
-                    &options,
+                    options,
                     &old.snapshot().map_err(impossible)?,
                 );
                 restoring.and_then(Restoring::finish).map_err(impossible)?
             }
         };
-        machine.set_limits(&version.limits);
+        machine.set_limits(&switch.limits);
         // A mailbox that a later version makes reliable may already have lost letters.
         let reliable = Marks::of(program).mailboxes;
         self.letters.retain(|owner, _| reliable.contains_key(owner));
@@ -158,7 +164,7 @@ impl Model {
             && let Some((due, order)) = self.timers.remove(&firing.now.generation)
             && due > at + EARLY
         {
-            return Err(Flaw::EarlyTimer(order, due - at));
+            self.early_timer.get_or_insert((order, due - at));
         }
         let expected = self.run(step, service)?;
         if let Some(call) = step.call
@@ -182,7 +188,7 @@ impl Model {
                 continue;
             };
             self.timers.remove(&order.before.generation);
-            if !order.cancels() && !self.ignores_time {
+            if !order.cancels() {
                 let due = at.saturating_add(order.now.deadline.saturating_sub(step.time));
                 self.timers
                     .insert(order.now.generation, (due, output.to_vec()));
@@ -194,7 +200,7 @@ impl Model {
     }
 
     /// Runs one step. A read changes nothing.
-    pub(crate) fn run(&mut self, step: &Step, service: &Service) -> Result<Expected, Flaw> {
+    pub(super) fn run(&mut self, step: &Step, service: &Service) -> Result<Expected, Flaw> {
         let machine = self
             .machine
             .as_mut()
@@ -241,10 +247,14 @@ fn check_invariants(machine: &mut Machine, call: Option<u64>) -> Result<(), Flaw
         if machine.program().handlers[index].kind == HandlerKind::Invariant
             && !machine.holds(HandlerId(index as u32)).map_err(impossible)?
         {
-            return Err(Flaw::Invariant(
-                machine.program().handlers[index].name.clone(),
+            let name = machine.program().handlers[index].name.clone();
+            let state = machine.state().ok();
+            let state = state.map(|state| crate::check::state_lines(machine.program(), &state));
+            return Err(Flaw::Invariant {
+                name,
                 call,
-            ));
+                state: state.unwrap_or_default(),
+            });
         }
     }
     Ok(())
