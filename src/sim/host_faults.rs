@@ -45,7 +45,7 @@ mod campaign {
 #[cfg(all(feature = "inject", target_os = "linux", target_arch = "x86_64"))]
 mod campaign {
     use super::{Cluster, Code, Failed, Settings};
-    use crate::sim::{SimArgs, processors};
+    use crate::sim::{SimArgs, processors, report};
     use pasc_console::progress::Shared;
     use pasc_console::report::{count_grouped, grouped, say};
     use pasc_inject_native::simulated::{self, Effect, Fault, Finding, Plan, Verdict};
@@ -53,6 +53,9 @@ mod campaign {
     use std::collections::BTreeMap;
     use std::ops::ControlFlow;
     use std::time::Instant;
+
+    /// A campaign passes only if at most this share of its runs has stalled or is undecided.
+    const MAX_OPEN_PERCENT: u64 = 5;
 
     const EFFECTS: [(Effect, &str, &str); 6] = [
         (
@@ -78,7 +81,7 @@ mod campaign {
         (
             Effect::Undecided,
             "undecided",
-            "the run took another course, and crashed before it was judged",
+            "the run took another course, and crashed or ended before it was judged",
         ),
         (
             Effect::Silent,
@@ -105,7 +108,7 @@ mod campaign {
     fn judge(cluster: &Cluster, seed: u64, settings: Settings) -> Result<Verdict, String> {
         let (outcome, _) = Worker::new(cluster).run(&Schedule::draw(cluster, seed), settings)?;
         let Some(violation) = outcome.violations.first() else {
-            return Ok(Verdict::Sound);
+            return Ok(outcome.undecided.map_or(Verdict::Sound, Verdict::Undecided));
         };
         let text = format!("{}: {}", violation.title(), violation.text.trim_end());
         Ok(match violation.wrong {
@@ -136,7 +139,7 @@ mod campaign {
     ) -> Result<Code, Failed> {
         let (plan, began, progress) = (plan(args)?, Instant::now(), Shared::new());
         let (mut counts, mut total) = (BTreeMap::<Effect, u64>::new(), 0);
-        let mut report = |finding: Finding| {
+        let mut note = |finding: Finding| {
             *counts.entry(finding.effect).or_default() += 1;
             total += 1;
             progress.show(|_| count_grouped(total, "fault"));
@@ -149,7 +152,7 @@ mod campaign {
                 false => ControlFlow::Continue(()),
             }
         };
-        simulated::run(&plan, &|seed| judge(cluster, seed, settings), &mut report)
+        simulated::run(&plan, &|seed| judge(cluster, seed, settings), &mut note)
             .map_err(|error| Failed::usage(error.to_string()))?;
         drop(progress);
         let count = |effect| counts.get(&effect).copied().unwrap_or(0);
@@ -157,14 +160,39 @@ mod campaign {
             format!("  {:>9}  {name}: {meaning}\n", grouped(count(effect)))
         }));
         let silent = count(Effect::Silent);
-        text += &format!(
-            "{}  {} in the host within {:.0} s: {} silent",
-            if silent == 0 { "PASS" } else { "FAIL" },
+        let open = count(Effect::Stalled) + count(Effect::Undecided);
+        let (verdict, code) = conclude(total, silent, open);
+        text += &verdict.line(&format!(
+            "{} in the host within {:.0} s: {} silent, {} stalled or undecided",
             count_grouped(total, "fault"),
             began.elapsed().as_secs_f64(),
             grouped(silent),
-        );
+            grouped(open),
+        ));
         say(text);
-        Ok(if silent == 0 { Code::Done } else { Code::Found })
+        Ok(code)
+    }
+
+    /// `open` runs have stalled or are undecided, so any of them could hide a silent fault.
+    fn conclude(total: u64, silent: u64, open: u64) -> (report::Verdict, Code) {
+        if silent > 0 {
+            (report::Verdict::Fail, Code::Found)
+        } else if total == 0 || 100 * open > MAX_OPEN_PERCENT * total {
+            (report::Verdict::Undecided, Code::Undecided)
+        } else {
+            (report::Verdict::Pass, Code::Done)
+        }
+    }
+
+    #[test]
+    fn a_campaign_passes_only_if_nearly_all_runs_were_judged() {
+        for (total, silent, open, code) in [
+            (100, 0, 5, Code::Done),
+            (100, 0, 6, Code::Undecided),
+            (0, 0, 0, Code::Undecided),
+            (100, 1, 50, Code::Found),
+        ] {
+            assert_eq!(conclude(total, silent, open).1, code);
+        }
     }
 }

@@ -2,6 +2,7 @@
 //!
 //! Exits 1 if one failed, and 6 if a run reached a limit before there was a verdict.
 
+mod counts;
 mod generated;
 mod host_faults;
 pub(crate) mod model;
@@ -69,6 +70,9 @@ pub(crate) struct SimArgs {
     /// Draw the messages of the first run as text, or as a web page if the file name ends in `.html`
     #[arg(long, value_name = "FILE")]
     pub(crate) chart: Vec<PathBuf>,
+    /// In the charts of a service, also draw the messages and timers with which its members replicate it
+    #[arg(long)]
+    pub(crate) chart_internals: bool,
     /// Write the results as JSON; `-` writes to stdout
     #[arg(long, value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,

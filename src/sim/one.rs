@@ -74,7 +74,7 @@ pub(super) fn show(
         whole_file(path, log.text(&name).as_bytes())?;
     }
     for path in &args.chart {
-        draw(cluster, &outcome, &log, path)?;
+        draw(cluster, args, &outcome, &log, path)?;
     }
     if let (Some(index), Some(recording)) = (records, &log.recording) {
         record(cluster, args, index, recording)?;
@@ -124,12 +124,21 @@ fn member(cluster: &Cluster, address: &str) -> Result<usize, Failed> {
 /// Draws a run.
 pub(super) fn draw(
     cluster: &Cluster,
+    args: &SimArgs,
     outcome: &Outcome,
     log: &Log,
     path: &Path,
 ) -> Result<(), Failed> {
     let title = format!("{}, seed {}", cluster.config.name, outcome.seed);
-    draw_log(cluster, &title, &wrong(outcome), log, path)
+    let hides_internals = cluster.service.is_some() && !args.chart_internals;
+    let reduced = hides_internals.then(|| chart::without_internals(cluster, log));
+    draw_log(
+        cluster,
+        &title,
+        &wrong(outcome),
+        reduced.as_ref().unwrap_or(log),
+        path,
+    )
 }
 
 /// Draws a log under a title, with the failed checks.

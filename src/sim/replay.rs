@@ -1,6 +1,7 @@
 //! Shrinks a failing run to a replay file, and repeats the run in such a file.
 
 use super::SimArgs;
+use super::counts::{self, Counts};
 use super::one::{draw, run, show, wrong};
 use super::report::{self, Verdict};
 use super::service::ServiceArgs;
@@ -12,8 +13,9 @@ use pasc_console::report::{count, quoted, say};
 use pasc_sim::campaign::on_a_deep_stack;
 use pasc_sim::replay::{NOTHING, Replay};
 use pasc_sim::story::Story;
-use pasc_sim::{Cluster, Schedule, Settings, Shrink, Violation, shrink};
+use pasc_sim::{Cluster, Report, Schedule, Settings, Shrink, Violation, shrink};
 use pasc_traces::bounded::read_text;
+use pasc_traces::near::did_you_mean;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
@@ -100,8 +102,8 @@ pub(super) fn shrink(
     let named = |end: &str| folder.join(format!("seed-{seed}.{end}"));
     keep_earlier_replay(&named("toml"), &text)?;
     whole_file(&named("toml"), text.as_bytes())?;
-    draw(cluster, &outcome, &log, &named("txt"))?;
-    draw(cluster, &outcome, &log, &named("html"))?;
+    draw(cluster, args, &outcome, &log, &named("txt"))?;
+    draw(cluster, args, &outcome, &log, &named("html"))?;
     Ok(Some(format!(
         "; it still fails with {summary}\n  to see what happened:  {}\n  to repeat it:          pasc sim{} --replay {}",
         named("txt").display(),
@@ -169,25 +171,68 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
         ..Settings::default()
     };
     let story = story.unwrap_or_else(|| Story::draw(&cluster, replay.schedule.seed));
+    check_reach(&story).map_err(|error| Failed::in_file(path, error))?;
     let outcome = show(&cluster, args, (&replay.schedule, &story), settings)?;
     super::service::warn(&cluster);
     if !outcome.violations.is_empty() {
         say(wrong(&outcome).trim_end());
     }
+    let counts = Counts {
+        faults: &outcome.faults,
+        leader_changes: outcome.leader_changes,
+        lost: outcome.lost,
+    };
+    if let Some(table) = counts.table().strip_suffix('\n') {
+        say(table);
+    }
+    if let Some(path) = &args.json {
+        whole_file(
+            path,
+            report::json(&Report::of_run(&cluster, &outcome)).as_bytes(),
+        )?;
+    }
     let first = outcome.violations.first();
     let found = first.map_or(NOTHING, Violation::name);
-    let name = path.display();
-    let (verdict, text, code) = match &outcome.undecided {
-        _ if found == replay.expect => {
-            let text = report::expected(&replay.expect, first);
-            (Verdict::Pass, text, Code::Done)
-        }
-        Some(why) if found == NOTHING => (Verdict::Undecided, why.clone(), Code::Undecided),
-        _ => {
+    let (verdict, text, code) = match (&outcome.undecided, shortfall(&story, &counts)) {
+        (Some(why), _) if found == NOTHING => (Verdict::Undecided, why.clone(), Code::Undecided),
+        _ if found != replay.expect => {
             let text = format!("expected {}, found {found}", replay.expect);
             (Verdict::Fail, text, Code::Found)
         }
+        (_, Some(text)) => (Verdict::Fail, text, Code::Found),
+        (_, None) => {
+            let text = report::expected(&replay.expect, first);
+            (Verdict::Pass, text, Code::Done)
+        }
     };
-    say(verdict.line(&format!("{name}: {text}")));
+    say(verdict.line(&format!("{}: {text}", path.display())));
     Ok(code)
+}
+
+/// The error is a sentence.
+fn check_reach(story: &Story) -> Result<(), String> {
+    let keys = || counts::all().map(|(key, _)| key);
+    match story
+        .reach
+        .keys()
+        .find(|name| !keys().any(|key| key == *name))
+    {
+        Some(name) => Err(format!(
+            "`story.reach` names `{name}`, which no run counts{}",
+            did_you_mean(name, keys())
+        )),
+        None => Ok(()),
+    }
+}
+
+/// The first count that is below what the story must reach, as a sentence.
+fn shortfall(story: &Story, counts: &Counts) -> Option<String> {
+    let (key, least) = story
+        .reach
+        .iter()
+        .find(|(key, least)| counts.get(key) < **least)?;
+    let found = counts.get(key);
+    Some(format!(
+        "the story must reach `{key} = {least}`, but the run counted {found}"
+    ))
 }

@@ -1,5 +1,6 @@
 //! The results of `pasc sim`: for people, and as JSON.
 
+use super::counts::Counts;
 use pasc_console::report::{count_grouped, painted};
 use pasc_sim::{Report, Violation};
 use std::fmt::Write;
@@ -25,85 +26,13 @@ impl Verdict {
     }
 }
 
-/// What was counted in runs, in the order in which it is shown. The first ones are injected faults.
-const COUNTS: &[(&str, &str)] = &[
-    ("crashes", "node crashes"),
-    ("partitions", "network partitions"),
-    ("lost", "messages lost by the network"),
-    ("duplicated", "messages delivered twice"),
-    ("disk", "disk failures"),
-    ("pauses", "paused nodes"),
-    ("slow_disks", "slow disks"),
-    ("hung_disks", "hung disks"),
-    ("one_way", "lasting one-way partitions"),
-    ("lost_disks", "lost disks"),
-    ("power_cuts", "power cuts"),
-    ("damaged_disks", "damaged disks"),
-    ("restarts", "nodes stopped or killed"),
-    ("interruptions", "crashes aimed between calls of a disk"),
-    ("stale_files", "starts with a stale cluster file"),
-    ("twins", "second processes with a member's id"),
-    ("disk_errors", "disks with errors"),
-    ("failed_calls", "- calls that failed"),
-    ("full_disks", "full disks"),
-    ("memory_shortages", "shortages of memory"),
-    ("flips", "flipped bits"),
-    ("commands", "commands of the operator"),
-    ("switches", "- switches to another version"),
-    ("refused_switches", "- versions that could not take over"),
-    ("member_changes", "- members added or removed"),
-    ("time_resets", "- resets of the time"),
-    ("backups", "- backups"),
-    ("dumps", "- dumps"),
-    ("failed_commands", "- commands that refused or failed"),
-    ("interrupted_commands", "- commands that were interrupted"),
-    ("stale_disks", "stale disks"),
-    ("restores", "restores from a backup"),
-    ("clock_steps", "clock steps"),
-    ("split", "splits of client bytes"),
-    ("corrupt", "corrupted words of state"),
-    ("asc", "faults inside processes"),
-    ("asc_masked", "- masked: no effect"),
-    ("asc_trapped", "- trapped: the process noticed and stopped"),
-    ("asc_latent", "- latent: a difference that is found later"),
-    ("asc_omitted", "- omitted: a message was not sent"),
-    ("asc_crashed", "- crashed: the process crashed or hung"),
-    ("asc_silent", "- silent: a wrong message was sent"),
-    ("stopped", "nodes stopped by faults"),
-    (
-        "crashes_with_unsynced_records",
-        "crashes before a record was synced",
-    ),
-    ("records_lost", "records lost in these crashes"),
-    ("healed", "starts that replaced damaged files"),
-    ("compactions", "compactions of a log"),
-    ("refused", "damaged messages refused"),
-    ("nowhere", "messages to unknown addresses"),
-    ("letters", "letters read from reliable mailboxes"),
-    ("full_mailboxes", "calls refused for a full mailbox"),
-    ("errors", "runtime errors in handlers"),
-    ("alarms", "alarms raised by processes"),
-    ("diverged", "divergences reported by processes"),
-    ("copies", "states copied from another process"),
-    ("failed_copies", "attempts to copy a state that failed"),
-    ("leader_changes", "leader changes"),
-    (
-        "lost_operations",
-        "acknowledged operations lost or repeated",
-    ),
-    ("compared", "steps compared with the unoptimised build"),
-    ("not_compared_fault", "- not compared: a fault was injected"),
-    (
-        "not_compared_layout",
-        "- not compared: memory layout or extension",
-    ),
-    (
-        "not_compared_limit",
-        "- not compared: that build reached a limit",
-    ),
-];
-/// The first count that is a consequence, and not an injected fault.
-const FIRST_CONSEQUENCE: &str = "stopped";
+fn counts(report: &Report) -> Counts<'_> {
+    Counts {
+        faults: &report.faults,
+        leader_changes: report.leader_changes,
+        lost: report.lost,
+    }
+}
 
 /// The report as JSON.
 pub(super) fn json(report: &Report) -> String {
@@ -121,16 +50,7 @@ pub(super) fn text(report: &Report, took: Duration) -> String {
         // Writing to a String cannot fail.
         let _ = writeln!(out, "seed {seed}: undecided: {why}");
     }
-    for &(key, label) in COUNTS {
-        let number = match key {
-            "leader_changes" => report.leader_changes,
-            "lost_operations" => report.lost,
-            _ => report.faults.get(key).copied().unwrap_or(0),
-        };
-        if number > 0 {
-            let _ = writeln!(out, "  {label:<44} {number:>9}");
-        }
-    }
+    out += &counts(report).table();
     for (who, number) in &report.suspects {
         let label = format!("answers of {who} that the majority outvoted");
         let _ = writeln!(out, "  {label:<44} {number:>9}");
@@ -174,16 +94,10 @@ pub(super) fn verdict(report: &Report, next: impl FnOnce(u64) -> String) -> Stri
         let which = format!("{undecided} of {seeds}, first seed {seed}: {why}");
         return Verdict::Undecided.line(&which);
     }
-    let injected = COUNTS
-        .iter()
-        .take_while(|(key, _)| *key != FIRST_CONSEQUENCE);
-    // A row that begins with a dash is a part of the one above. TCP splits bytes without any fault.
-    let injected = injected.filter(|(key, label)| !label.starts_with('-') && *key != "split");
-    let injected = injected.map(|(key, _)| report.faults.get(key).copied().unwrap_or(0));
     Verdict::Pass.line(&format!(
         "{seeds}, {}, {}: no violations",
         count_grouped(report.operations, "operation"),
-        count_grouped(injected.sum(), "injected fault")
+        count_grouped(counts(report).injected_faults(), "injected fault")
     ))
 }
 

@@ -162,14 +162,17 @@ impl ServiceArgs {
             cluster::load_unsaved(path, files.swap_remove(0), settings)?;
         let mut cluster = Cluster::with_additions(config, additions, programs)
             .map_err(|error| Failed::in_file(path, error))?;
-        cluster.service = Some(Service {
+        let service = Service {
             versions,
             upgrades: self.upgrade.len(),
             remarks: Remarks::default(),
             topics: self.topics(),
             members: self.nodes.map(usize::from),
             tries_pairs: self.pairs,
-        });
+        };
+        cluster
+            .serve(service)
+            .map_err(|error| Failed::in_file(path, error))?;
         if self.pairs {
             say(format!(
                 "note: `--seed 0 --seeds {}` tries every pair and every step, and `--seeds {}` every pair at every step",

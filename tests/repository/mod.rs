@@ -148,6 +148,22 @@ fn the_runtime_does_not_depend_on_the_tools() {
     }
 }
 
+/// The simulator's judge sees only events, and those have no `String` for a line of a log.
+#[test]
+fn the_judge_reaches_neither_the_world_nor_a_log() {
+    let is_judge = |name: &str| name.starts_with("tools/sim/src/judge/");
+    let allowed = [
+        "check", "cluster", "config", "judge", "label", "parse", "service",
+    ];
+    let reaches_out = |line: &str| {
+        let mut paths = line.split("crate::").skip(1);
+        paths.any(|path| !allowed.iter().any(|module| path.starts_with(module)))
+    };
+    assert_eq!(offences(is_judge, reaches_out), [""; 0]);
+    let is_event = |name: &str| name == "tools/sim/src/judge/event.rs";
+    assert_eq!(offences(is_event, |line| line.contains("String")), [""; 0]);
+}
+
 #[test]
 fn no_file_holds_a_path_of_somebodys_machine() {
     // Put together here, so that this file does not hold them.

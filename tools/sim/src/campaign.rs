@@ -82,6 +82,14 @@ pub struct Report {
 const LEAST: [&str; 3] = ["crashes", "partitions", "asc"];
 
 impl Report {
+    /// The report of a single run.
+    #[doc(hidden)]
+    pub fn of_run(cluster: &Cluster, outcome: &Outcome) -> Report {
+        let mut total = Total::default();
+        total.add(0, Ok(with_latencies(outcome.clone())), false);
+        total.into_report(cluster, outcome.seed)
+    }
+
     fn take(&mut self, outcome: &Outcome) {
         for (what, count) in &outcome.sent {
             *self.sent.entry(what.clone()).or_default() += count;
@@ -194,6 +202,12 @@ pub struct Seeds<'s> {
 /// How a run ended, with the latencies of its operations in place of their history.
 type Ended = Result<(Outcome, Vec<u64>), String>;
 
+fn with_latencies(mut outcome: Outcome) -> (Outcome, Vec<u64>) {
+    let history = std::mem::take(&mut outcome.history).into_iter();
+    let latencies = history.filter_map(|done| Some(done.answered? - done.asked));
+    (outcome, latencies.collect())
+}
+
 /// Results so far. Runs are added in the order of their seeds, whichever ended first.
 #[derive(Default)]
 struct Total {
@@ -208,6 +222,15 @@ struct Total {
 }
 
 impl Total {
+    fn into_report(self, cluster: &Cluster, first_seed: u64) -> Report {
+        Report {
+            cluster: cluster.config.name.clone(),
+            first_seed,
+            latency: [self.latencies.part(50), self.latencies.part(99)],
+            ..self.report
+        }
+    }
+
     /// Adds a run, and those that waited for it. Nothing is added after the last run.
     fn add(&mut self, index: u64, ended: Ended, stops: bool) {
         self.early.insert(index, ended);
@@ -250,11 +273,7 @@ pub fn run(cluster: &Cluster, seeds: &Seeds) -> Result<Report, String> {
             }
             let schedule = Schedule::draw(cluster, seeds.first.wrapping_add(index));
             let ended = worker.run(&schedule, seeds.settings);
-            let ended = ended.map(|(mut outcome, _)| {
-                let history = std::mem::take(&mut outcome.history).into_iter();
-                let latencies = history.filter_map(|done| Some(done.answered? - done.asked));
-                (outcome, latencies.collect())
-            });
+            let ended = ended.map(|(outcome, _)| with_latencies(outcome));
             let fails = ended.as_ref().map_or(true, |(outcome, _)| {
                 seeds.stops && !outcome.violations.is_empty()
             });
@@ -283,12 +302,7 @@ pub fn run(cluster: &Cluster, seeds: &Seeds) -> Result<Report, String> {
     let total = total.into_inner().unwrap_or_else(|held| held.into_inner());
     match total.failed {
         Some(why) => Err(why),
-        None => Ok(Report {
-            cluster: cluster.config.name.clone(),
-            first_seed: seeds.first,
-            latency: [total.latencies.part(50), total.latencies.part(99)],
-            ..total.report
-        }),
+        None => Ok(total.into_report(cluster, seeds.first)),
     }
 }
 

@@ -76,6 +76,9 @@ pub enum Sort {
     Host,
 }
 
+/// How the entry for an input from a process's own node begins.
+pub(crate) const HOST_INPUT: &str = "gets";
+
 /// The most entries that a log keeps.
 pub const MOST_ENTRIES: usize = 4_000_000;
 

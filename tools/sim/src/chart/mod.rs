@@ -4,9 +4,12 @@
 
 mod causes;
 mod html;
+mod service;
 mod text;
 
 pub use html::html;
+#[doc(hidden)]
+pub use service::without_internals;
 pub use text::text;
 
 use crate::cluster::Cluster;

@@ -6,8 +6,10 @@ use super::{
     StaleOf, Stream,
 };
 use crate::config::{Config, Kind, Sessions, Suspect};
+use crate::service::Service;
 use pasc_host::cluster_file::Additions;
 use pasc_host::members::{self, Members, check_address, numbered};
+use pasc_service::addresses::replica_of_server;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::program::{HandlerId, HandlerKind};
@@ -19,6 +21,26 @@ impl Cluster {
     /// Takes the programs of the kinds, in their order. The error is a sentence.
     pub fn new(config: Config, programs: Vec<Program>) -> Result<Cluster, String> {
         Cluster::with_additions(config, Additions::default(), programs)
+    }
+
+    /// Makes it the cluster of a service, whose leader is the Paxos server that proposes. The error is a sentence.
+    #[doc(hidden)]
+    pub fn serve(&mut self, service: Service) -> Result<(), String> {
+        let is_server =
+            |kind: &KindOf| !kind.is_replicated && replica_of_server(&kind.name).is_some();
+        let kind = self
+            .kinds
+            .iter()
+            .position(is_server)
+            .ok_or("the service has no Paxos server")?;
+        let message = Received {
+            kind,
+            ..Received::new(std::iter::once(&self.kinds[kind].program), "Accept")?
+        };
+        let term = Some(self.place(&message, "ballot")?);
+        self.leader = Some(LeaderOf { message, term });
+        self.service = Some(service);
+        Ok(())
     }
 
     /// Like [`Cluster::new`], with the newer keys of the file.

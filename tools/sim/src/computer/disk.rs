@@ -9,7 +9,7 @@ use pasc_vm::record::stream::Reader;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 const SECTOR_BYTES: usize = 512;
 const ROOT: u64 = 0;
@@ -385,6 +385,12 @@ impl Disk {
             .and_then(|it| self.inodes.get(&it));
         let names = directory.into_iter().flat_map(|it| &it.names);
         names.filter_map(|(name, inode)| Some((name, *inode, self.inodes.get(inode)?)))
+    }
+
+    pub(crate) fn directories_in(&self, directory: &Path) -> impl Iterator<Item = PathBuf> {
+        let entries = self.files_in(directory);
+        let directories = entries.filter(|(.., inode)| inode.is_directory);
+        directories.map(|(name, ..)| directory.join(name))
     }
 
     /// The checksum of each file in a directory, as a reader would find it now.

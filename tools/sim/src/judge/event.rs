@@ -1,6 +1,6 @@
 //! All that the judge gets to see. Nodes and processes are named by their indices in the cluster.
 
-use super::service::history::Point;
+use super::service::history::{Point, Switch};
 use crate::check::history::Done;
 use crate::config::When;
 use crate::service::Request;
@@ -57,7 +57,6 @@ pub(crate) enum Fault {
         is_on: bool,
     },
     Flip,
-    Resumed,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -178,6 +177,8 @@ pub(crate) enum MemberEvent<'e> {
     Loaded(Option<usize>),
     /// Its replica has got to this point by executing the log.
     Executed(usize),
+    /// It has aborted the switch to a version of the user's.
+    Aborted(Box<Deploy>),
     /// Its state differs from the one that a member had after the same slot.
     Forked,
     /// Its node tells a process that it has never voted.
@@ -189,6 +190,13 @@ pub(crate) enum MemberEvent<'e> {
     Restored,
     /// It has been emptied to join the new cluster.
     Emptied,
+}
+
+pub(crate) struct Deploy {
+    /// The state that the version was to take over.
+    pub(crate) point: usize,
+    pub(crate) version: usize,
+    pub(crate) switch: Switch,
 }
 
 pub(crate) struct Answered<'e> {
@@ -215,6 +223,8 @@ pub(crate) enum ServiceEvent {
     Reached(Point),
     /// The answer to [`Question::Holders`].
     Holders(Nodes),
+    /// The answer to [`Question::SetAside`].
+    SetAside(bool),
     /// Two nodes have shown each other their identities.
     Contact {
         ends: [usize; 2],
@@ -225,7 +235,7 @@ pub(crate) enum ServiceEvent {
         members: Nodes,
         whole_logs: Nodes,
     },
-    /// Whether the operator is in the middle of a restore.
+    /// Whether the operator is in the middle of restoring the whole cluster.
     Restoring(bool),
     FaultsEnd,
     /// It is time to check the recovery.
@@ -355,4 +365,6 @@ pub(crate) enum Question {
     Sessions(Vec<usize>),
     /// Which data directories hold this call? The search may stop at recent writes once it has found `enough`.
     Holders { call: u64, enough: usize },
+    /// Do files that any member has set aside hold this call?
+    SetAside(u64),
 }

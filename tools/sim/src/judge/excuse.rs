@@ -41,9 +41,9 @@ macro_rules! excuses {
 }
 
 excuses! {
-    /// **A loss.** Every disk that held a write is wiped, damaged or rolled back, and none of these members has recovered yet. That write
-    /// and all later ones may be lost (`service/ledger.rs`). A change that waited for the disk when a file was damaged need not be on
-    /// that disk (`nodes/durability.rs`).
+    /// **A loss.** Half of the members have lacked their data at once, and every disk that is known to hold a write is wiped, damaged,
+    /// rolled back or removed from the service. That write and all later ones may be lost (`service/ledger.rs`). Also, a change that was
+    /// waiting for the disk when a file was damaged need not be on that one disk (`nodes/durability.rs`).
     DestroyedDisks = "destroyed_disks", "writes lost with all their disks";
     /// **A loss.** The operator replaces the cluster with one from a backup, dump or directory, or with an empty one. All writes that
     /// this source lacks are lost (`service/restores.rs`), and later slots are decided again (`nodes/agreement.rs`).
@@ -51,7 +51,8 @@ excuses! {
     /// **A loss.** A member that such a restore has not reached yet still belongs to the old cluster, and so does one that rejoins from a
     /// backup of the old cluster. Whatever they acknowledge is lost (`service/answers.rs`).
     ReplacedCluster = "replaced_cluster", "answers of a cluster that was replaced";
-    /// **A loss.** An old copy of a member's disk is put back (`service/old_copies.rs`).
+    /// **A loss.** An old copy of a member's disk is put back, and begins a second history. The writes of either history may leave the
+    /// service, but files that were set aside must still hold them (`service/old_copies.rs`).
     OldCopy = "old_copy", "writes set aside after an old copy";
     /// **A loss.** A member starts with an empty disk, and with a short list that names only empty members. It cannot know that the
     /// service exists, and may found a second one, which other empty members may join. Whatever they acknowledge is lost. Such a member
@@ -60,13 +61,14 @@ excuses! {
     /// **A delay.** Half of the members have lost their data, or have not got it yet. The service may stay down until the operator
     /// restores it (`service/recovery.rs`).
     LostMajority = "lost_majority", "outages until a restore: lost majority";
-    /// **A delay.** After an old copy, members have different histories, and no majority shares one. The service may stay down until the
-    /// operator restores it (`service/recovery.rs`).
+    /// **A delay.** After an old copy, members have different histories, and no majority serves either. The service may stay down until the
+    /// operator restores it (`service/old_copies.rs`).
     SplitHistories = "split_histories", "outages until a restore: two histories";
     /// **A delay.** A member whose data is destroyed, or which belongs to a second cluster, may stay out until the operator empties it
     /// (`service/recovery.rs`).
     LostMember = "lost_member", "members that the operator had to empty";
-    /// **A delay.** So many clocks are wrong that the service cannot know the time. Timers may fire early or late (`service/clocks.rs`).
+    /// **A delay.** So many clocks are wrong that the service cannot know the time. Its time may be ahead, and timers may fire
+    /// early or late (`service/clocks.rs`).
     WrongClocks = "wrong_clocks", "wrong times from wrong clocks";
     /// **A delay.** Faults have left no healthy majority that a client can reach, or one has begun or ended too recently. The deadlines of
     /// a cluster file count from then (`nodes/liveness.rs`).
@@ -92,7 +94,7 @@ fn granted_by(event: &Event) -> &'static [Excuse] {
         Event::Fault(_, fault) => match fault {
             Fault::Crash | Fault::Cut { .. } | Fault::SlowDisk => &[Disturbance, Founding],
             Fault::Outage { .. } | Fault::FailingCalls => &[Disturbance, Founding, FailingNode],
-            Fault::PowerCut | Fault::Resumed => &[Disturbance, Founding, ElectionAfterPowerCut],
+            Fault::PowerCut => &[Disturbance, Founding, ElectionAfterPowerCut],
             Fault::Damage | Fault::Wipe => &[DestroyedDisks, LostMajority, LostMember],
             Fault::OldCopy { .. } => &[
                 DestroyedDisks,

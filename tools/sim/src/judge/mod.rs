@@ -16,6 +16,8 @@ mod event;
 mod excuse;
 mod nodes;
 pub(crate) mod service;
+#[cfg(test)]
+mod tests;
 
 pub(crate) use event::*;
 pub use excuse::Excuse;

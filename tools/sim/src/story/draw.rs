@@ -92,6 +92,8 @@ impl Author<'_> {
             scrub_files: cluster.config.nodes.scrub_files,
             short_log: false,
             bootstrap: false,
+            reach: Default::default(),
+            permit: None,
             steps: Vec::new(),
         }
     }
@@ -130,6 +132,8 @@ impl Author<'_> {
             scrub_files: Span(self.one_of([2, 7, 3600, 3600]) * 1_000_000),
             bootstrap: self.random.chance(0.25),
             short_log: self.random.chance(0.5),
+            reach: Default::default(),
+            permit: None,
             steps: Vec::new(),
         }
     }

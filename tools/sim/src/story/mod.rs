@@ -17,6 +17,7 @@ pub use pairs::{ACTIONS, count_pairs, count_round};
 use crate::cluster::Cluster;
 use pasc_host::Span;
 use serde::{Deserialize, Serialize};
+use std::collections::BTreeMap;
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -31,6 +32,12 @@ pub struct Story {
     pub short_log: bool,
     /// Whether the operator leaves `--bootstrap` on, as long as a majority has its data.
     pub bootstrap: bool,
+    /// What the run must count at least, by the keys of a report. A story that no longer reaches its subject proves nothing.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub reach: BTreeMap<String, u64>,
+    /// The only excuses that the run may need. Without this key, it may need any.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub permit: Option<Vec<Excuse>>,
     #[serde(default)]
     pub steps: Vec<Step>,
 }

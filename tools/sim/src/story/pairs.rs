@@ -192,6 +192,8 @@ impl Story {
             scrub_files: Span(3_600_000_000),
             short_log: index.is_multiple_of(4),
             bootstrap: false,
+            reach: Default::default(),
+            permit: None,
             steps: wrong_clocks.chain(commands).collect(),
         }
     }

@@ -5,7 +5,7 @@ use super::faults::end_exposure;
 use crate::computer::lock;
 use crate::judge::{Event, Fault, ProcessEvent};
 use crate::label;
-use crate::log::Sort;
+use crate::log::{HOST_INPUT, Sort};
 use crate::process::crashed;
 use crate::process::fault::{Effect, Injected, frames};
 use crate::random::{Random, mix};
@@ -102,7 +102,7 @@ impl World<'_> {
             self.at(
                 member,
                 Sort::Host,
-                format!("gets {}", self.cluster.label(input)),
+                format!("{HOST_INPUT} {}", self.cluster.label(input)),
             );
         }
     }

@@ -213,7 +213,7 @@ impl<'c> World<'c> {
             service: cluster
                 .service
                 .as_ref()
-                .map(|it| service::Served::new(it, story).into()),
+                .map(|service| service::Served::new(service, schedule, story).into()),
             mail: copies::Mailbox::new(),
             streams: stream::Streams::new(seed),
             queue: Queue::default(),
@@ -227,7 +227,7 @@ impl<'c> World<'c> {
             log: settings.logs.then(Log::default),
             faults: faults::Faults::default(),
             observer: observe::Observer::new(cluster),
-            judge: Judge::new(cluster, story.members, None),
+            judge: Judge::new(cluster, story.members, story.permit.as_deref()),
             ending: clients::Ending::default(),
             over: false,
             cluster,

@@ -22,7 +22,7 @@ use pasc_inject::framework::watch;
 use std::sync::{Arc, Mutex, MutexGuard};
 
 /// The wall clocks of a service begin this late, so that they can be a year behind. All times are in microseconds.
-const SERVICE_DATE: i64 = 1_700_000_000_000_000;
+pub(super) const SERVICE_DATE: i64 = 1_700_000_000_000_000;
 
 /// A node without inputs for this long skips its housekeeping, so that idle hours cost nothing.
 const DORMANT: u64 = 20_000_000;
@@ -402,9 +402,6 @@ impl<'c> World<'c> {
             if self.log.is_some() && !self.is_from_process(&line) {
                 self.note_node(node, &line);
             }
-            if line.contains("voting again with what the disk has") {
-                self.inject(node, Fault::Resumed);
-            }
             if level > Level::Info {
                 self.nodes[node].complaint = line;
             }
@@ -469,9 +466,12 @@ impl<'c> World<'c> {
         }
         state.os = None;
         (state.running, state.stopping, state.backlog) = (None, None, None);
-        (state.phase, state.wake_at) = (Phase::Serving, u64::MAX);
+        let has_stopped = state.phase == Phase::Stopped;
+        state.phase = Phase::Serving;
+        state.wake_at = u64::MAX;
         state.ended.push(self.time);
-        if let Some(error) = state.reboot.take() {
+        let reboot = state.reboot.take();
+        if let Some(error) = reboot {
             state.wall_error = error;
             state.computer().reboot();
         }
@@ -483,6 +483,10 @@ impl<'c> World<'c> {
             },
         );
         self.faults.calm_since = None;
+        // To a node that could not finish, a reboot looks like a power cut.
+        if reboot.is_some() && !has_stopped {
+            self.inject(node, Fault::PowerCut);
+        }
         self.report(judge::Event::Node(node, NodeEvent::Down));
         for member in self.members_of(node) {
             self.at(member, Sort::Down, why.to_owned());

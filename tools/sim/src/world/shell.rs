@@ -215,6 +215,14 @@ impl World<'_> {
         self.nudge(node);
     }
 
+    /// The id of the cluster that a server says it belongs to, if it answers and has one.
+    pub(super) fn cluster_of(&self, node: usize) -> Option<String> {
+        let state = &self.nodes[node];
+        let answers = state.listens() && self.cluster.at_risk.contains(&node);
+        let running = state.running.as_ref().filter(|_| answers)?;
+        Some(running.core.membership.identity().ok()?.id()?.to_owned())
+    }
+
     /// Starts the process of a command.
     pub(super) fn shell(&self, source: Option<&Source>) -> Shell {
         let os = Os::new(&self.operator, &self.site);
@@ -227,12 +235,7 @@ impl World<'_> {
         };
         let remote = |node: usize| {
             let state = &self.nodes[node];
-            let running = state
-                .running
-                .as_ref()
-                .filter(|_| state.listens() && self.cluster.at_risk.contains(&node));
-            let cluster =
-                running.and_then(|it| Some(it.core.membership.identity().ok()?.id()?.to_owned()));
+            let cluster = self.cluster_of(node);
             let os = reach(node, &state.computer);
             (
                 self.cluster.nodes[node].clone(),

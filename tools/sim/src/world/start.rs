@@ -228,6 +228,7 @@ impl<'c> World<'c> {
             is_victim,
         };
         self.report_with(Event::Node(node, refused), &format!(": {why}"));
+        self.count("refused_starts");
         self.fail(node, &format!("its node cannot start: {why}"));
     }
 
@@ -318,7 +319,7 @@ impl<'c> World<'c> {
         (state.running, state.failed_starts, state.last_input) =
             (Some(running.into()), 0, self.time);
         state.started_at = self.time;
-        self.note_member_start(node);
+        self.note_member_start(node, residents);
         let is_marked = self.is_marked(node);
         self.report(Event::Node(node, NodeEvent::Up { is_marked }));
         if self.time > 0 {

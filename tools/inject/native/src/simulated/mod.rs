@@ -41,6 +41,8 @@ pub type Scenario<'s> = &'s (dyn Fn(u64) -> Result<Verdict, String> + Sync);
 /// How the simulator has judged a run. The texts say what went wrong.
 pub enum Verdict {
     Sound,
+    /// The run has reached a limit, or has checked nothing.
+    Undecided(String),
     Stalled(String),
     Wrong(String),
 }

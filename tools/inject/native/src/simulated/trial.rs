@@ -120,7 +120,8 @@ impl Trial {
     pub(super) fn finish(&mut self, verdict: Result<Verdict, String>) -> ! {
         match verdict {
             Ok(Verdict::Sound) if self.has_diverged => self.end(Effect::Tolerated, ""),
-            Ok(Verdict::Sound) => self.end(Effect::Masked, ""),
+            Ok(Verdict::Undecided(why)) if self.has_diverged => self.end(Effect::Undecided, &why),
+            Ok(Verdict::Sound | Verdict::Undecided(_)) => self.end(Effect::Masked, ""),
             Ok(Verdict::Stalled(problem)) => self.end(Effect::Stalled, &problem),
             Ok(Verdict::Wrong(problem)) => self.end(Effect::Silent, &problem),
             // The simulator refuses to go on if a node cannot be set up at all.

@@ -175,10 +175,15 @@ fn processor_time() -> Duration {
 #[inline(never)]
 fn run_seed(plan: &Plan, seed: u64, scenario: Scenario) -> Result<(), String> {
     let began = processor_time();
-    if let Verdict::Stalled(problem) | Verdict::Wrong(problem) = scenario(seed)? {
+    let problem = match scenario(seed)? {
+        Verdict::Sound => None,
+        Verdict::Undecided(why) => Some(("is undecided", why)),
+        Verdict::Stalled(problem) | Verdict::Wrong(problem) => Some(("fails", problem)),
+    };
+    if let Some((how, problem)) = problem {
         let problem = problem.lines().next().unwrap_or_default();
         return Err(format!(
-            "seed {seed} fails without a fault in a host: {problem}"
+            "seed {seed} {how} without a fault in a host: {problem}"
         ));
     }
     with_worker(|it| it.plan_breakpoints(plan, seed, processor_time() - began));

@@ -9,8 +9,8 @@ struct Node {
     is_down: bool,
     /// How many outages it has.
     outages: u32,
-    /// Whether it has lost power since its last start.
-    has_lost_power: bool,
+    /// Whether any fault has hit it, and so may explain why it stops by itself.
+    has_had_fault: bool,
 }
 
 pub(super) struct Health {
@@ -19,8 +19,6 @@ pub(super) struct Health {
     cuts: HashMap<(usize, usize), u32>,
     /// When a crash, partition or outage last began or ended.
     pub(super) changed: u64,
-    /// When a node last started after a power cut.
-    pub(super) power_returned: Option<u64>,
 }
 
 fn switch(count: &mut u32, is_on: bool) {
@@ -33,36 +31,32 @@ impl Health {
             nodes: vec![Node::default(); cluster.nodes.len()],
             cuts: HashMap::new(),
             changed: 0,
-            power_returned: None,
         }
     }
 
     pub(super) fn note_fault(&mut self, node: usize, fault: Fault, now: u64) {
         let state = &mut self.nodes[node];
+        state.has_had_fault |= !matches!(fault, Fault::Cut { .. });
         match fault {
             Fault::Crash => state.is_down = true,
-            Fault::PowerCut => state.has_lost_power = true,
             Fault::Outage { is_on } => switch(&mut state.outages, is_on),
             Fault::Cut { to, is_on } => switch(self.cuts.entry((node, to)).or_default(), is_on),
             Fault::SlowDisk => {}
-            Fault::Resumed => return self.power_returned = Some(now),
             _ => return,
         }
         self.changed = now;
     }
 
+    /// A node that stops without a fault still counts as healthy, so the deadlines go on.
     pub(super) fn note_stop(&mut self, node: usize, now: u64) {
-        self.nodes[node].is_down = true;
-        self.changed = now;
+        if self.nodes[node].has_had_fault {
+            self.note_fault(node, Fault::Crash, now);
+        }
     }
 
     pub(super) fn note_start(&mut self, node: usize, now: u64) {
-        let state = &mut self.nodes[node];
-        if std::mem::take(&mut state.is_down) {
+        if std::mem::take(&mut self.nodes[node].is_down) {
             self.changed = now;
-        }
-        if std::mem::take(&mut state.has_lost_power) {
-            self.power_returned = Some(now);
         }
     }
 

@@ -5,10 +5,12 @@ use super::health::Health;
 use crate::check::history::{Done, Wrong};
 use crate::judge::{Context, Excuse, Finding, Question, Ruling, seconds, violation};
 use pasc_vm::Value;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-/// How long an election may take after a power cut. The doubt of a Paxos server lasts 10 s; see `servers/paxos/server/recovery.pasc`.
-const ELECTION_AFTER_POWER_CUT: u64 = 12_000_000;
+/// A Paxos server that has lost power waits 5 s for the others before it votes again, and candidates distrust its disk for another
+/// 10 s; see `servers/paxos/server/recovery.pasc`. The election itself gets 2 s.
+const RESUME_DELAY: u64 = 5_000_000;
+const DOUBT_LIFETIME: u64 = 12_000_000;
 
 #[derive(Default)]
 pub(super) struct Liveness {
@@ -16,11 +18,34 @@ pub(super) struct Liveness {
     majority: Option<Vec<usize>>,
     /// Whether a new cluster lacks a member, and has not answered anything yet.
     is_founding: bool,
+    /// The nodes that have lost power, and may still be unsure of their votes.
+    unsure: BTreeSet<usize>,
+    /// Until when others may distrust them after that.
+    doubt_ends: u64,
     /// For each server and session, since when the session has had no client.
     orphans: BTreeMap<(usize, Value), u64>,
 }
 
 impl Liveness {
+    pub(super) fn note_power_cut(&mut self, node: usize) {
+        self.unsure.insert(node);
+    }
+
+    /// A node is sure again once it has been part of a majority that has answered a new request, or has had the time to resume.
+    fn end_doubt(&mut self, now: u64, health: &Health, history: &[Done]) {
+        let majority = self.majority.as_deref().unwrap_or_default();
+        let mut recent = history
+            .iter()
+            .rev()
+            .take_while(|done| done.asked > health.changed);
+        if self.unsure.iter().any(|node| majority.contains(node))
+            && (now > health.changed + RESUME_DELAY || recent.any(|done| done.answered.is_some()))
+        {
+            self.unsure.retain(|node| !majority.contains(node));
+            self.doubt_ends = now + DOUBT_LIFETIME;
+        }
+    }
+
     pub(super) fn poll(
         &mut self,
         context: &mut Context,
@@ -37,6 +62,7 @@ impl Liveness {
         self.is_founding = self.majority.as_ref().map_or(0, Vec::len) < cluster.at_risk.len()
             && !history.is_empty()
             && history.iter().all(|done| done.answered.is_none());
+        self.end_doubt(context.now, health, history);
         for index in waiting {
             self.check_request(context, health, &history[*index])?;
         }
@@ -115,12 +141,16 @@ impl Liveness {
 
     /// Whether a healthy majority may miss a deadline of this length now.
     fn is_excused(&self, context: &mut Context, health: &Health, within: u64) -> bool {
-        let is_electing = |since| context.now < since + ELECTION_AFTER_POWER_CUT;
+        let is_unsure = self
+            .majority
+            .iter()
+            .flatten()
+            .any(|node| self.unsure.contains(node));
         let excuse = if context.now <= health.changed + within {
             Excuse::Disturbance
         } else if self.is_founding {
             Excuse::Founding
-        } else if health.power_returned.is_some_and(is_electing) {
+        } else if is_unsure || context.now < self.doubt_ends {
             Excuse::ElectionAfterPowerCut
         } else {
             return false;

@@ -34,9 +34,12 @@ impl NodeJudge {
         match *event {
             Event::Fault(node, fault) => {
                 self.health.note_fault(node, fault, context.now);
-                if let Fault::Damage = fault {
-                    self.promises_of(context.cluster, node)
-                        .for_each(durability::Promises::note_damage);
+                match fault {
+                    Fault::PowerCut => self.liveness.note_power_cut(node),
+                    Fault::Damage => self
+                        .promises_of(context.cluster, node)
+                        .for_each(durability::Promises::note_damage),
+                    _ => {}
                 }
                 Ok(())
             }

@@ -63,9 +63,7 @@ impl ServiceJudge<'_> {
         let Some(origin) = &answered.origin else {
             return Ok(());
         };
-        if self.is_outvoted(context, node, origin.point, request.asked) {
-            return Ok(());
-        }
+        self.change_history(origin.point, request.asked);
         self.check_restored(context, node, origin.point)?;
         self.ledger
             .check(
@@ -148,7 +146,7 @@ impl ServiceJudge<'_> {
     /// Takes the model to a point, and checks everything on the way.
     pub(super) fn advance_model(&mut self, context: &mut Context, point: usize) -> Ruling {
         let followed = self.model.follow(&self.history, point, self.service);
-        self.check_early_timer(context)?;
+        self.check_time(context)?;
         followed.map_err(|flaw| self.explain_flaw(flaw))
     }
 
@@ -204,16 +202,17 @@ impl ServiceJudge<'_> {
 
     /// How many disks must hold a write.
     fn quorum(&self) -> usize {
-        self.roster.fewest.min(2)
+        self.roster.fewest / 2 + 1
     }
 
     pub(super) fn take_holders(&mut self, context: &Context, holders: Nodes) -> Ruling {
         let Some((mut promise, call)) = self.answers.pending.take() else {
             return Ok(());
         };
+        // A disk may have been destroyed since it saved the call.
+        let saved = holders | self.roster.nodes(|member| member.is_destroyed);
         if let Some(call) = call
-            && self.roster.nodes(|member| member.is_destroyed) == 0
-            && (holders.count_ones() as usize) < self.quorum()
+            && (saved.count_ones() as usize) < self.quorum()
         {
             let text = format!(
                 "{} answers before a majority of the disks has {}",

@@ -40,6 +40,8 @@ pub(crate) struct Point {
     pub(crate) change: Change,
     /// When the first member got here.
     pub(crate) at: u64,
+    /// The latest wall time that a right clock could show then.
+    pub(crate) wall_time: u64,
     /// The index of the active version.
     pub(crate) version: usize,
 }
@@ -54,6 +56,7 @@ impl History {
             parent: ROOT,
             change: Change::Steps(Vec::new()),
             at: 0,
+            wall_time: 0,
             version: 0,
         };
         History { points: vec![root] }
@@ -68,6 +71,11 @@ impl History {
     pub(super) fn includes(&self, point: usize, earlier: usize) -> bool {
         let found = self.ancestry(point).find(|ancestor| *ancestor <= earlier);
         found.unwrap_or(ROOT) == earlier
+    }
+
+    /// Whether two points lie in different histories.
+    pub(super) fn diverge(&self, one: usize, other: usize) -> bool {
+        !self.includes(one.max(other), one.min(other))
     }
 
     /// The ids of the calls that have run in the step to a point.

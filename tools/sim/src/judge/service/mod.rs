@@ -25,13 +25,13 @@ mod strays;
 pub(crate) use recovery::Stage;
 pub(crate) use roster::{Fate, Roster, Standing};
 
-use super::{Choice, CommandEvent, Context, Event, Fault, Finding, MemberEvent, Ruling};
+use super::{Choice, CommandEvent, Context, Deploy, Event, Fault, Finding, MemberEvent, Ruling};
 use super::{ServiceEvent, violation};
 use crate::check::history::Wrong;
 use crate::service::{Request, Service};
 use history::{History, ROOT};
 use ledger::Ledger;
-use model::Model;
+use model::{Flaw, Model};
 use std::collections::HashMap;
 
 pub(crate) struct ServiceJudge<'c> {
@@ -111,7 +111,7 @@ impl<'c> ServiceJudge<'c> {
     }
 
     fn note_fault(&mut self, node: usize, fault: Fault, now: u64) {
-        self.clocks.note_fault(node, fault);
+        self.clocks.note_fault(node, fault, now);
         match fault {
             Fault::Damage => self.roster.note_damage(node),
             Fault::Wipe => self.roster.note_wipe(node),
@@ -121,13 +121,17 @@ impl<'c> ServiceJudge<'c> {
             }
             _ => return,
         }
+        self.old_copies.note_damage(node);
         self.count_losses();
     }
 
     fn note_choice(&mut self, choice: Choice, now: u64) {
         self.clocks.note_choice(choice);
         match choice {
-            Choice::Erase(node) => self.roster.note_wipe(node),
+            Choice::Erase(node) => {
+                self.roster.note_wipe(node);
+                self.old_copies.note_damage(node);
+            }
             Choice::Admit(node) => self.roster.note_admission(node),
             Choice::Remove(node) => {
                 self.roster.note_removal(node);
@@ -151,29 +155,28 @@ impl<'c> ServiceJudge<'c> {
     /// Call this whenever a disk is destroyed, a member comes or goes, or a write is acknowledged.
     fn count_losses(&mut self) {
         self.roster.check_majority();
-        self.ledger.waive_destroyed(self.roster.without_disk());
+        if self.roster.has_lost_majority {
+            self.ledger.waive_destroyed(self.roster.without_disk());
+        }
     }
 
     fn observe_member(&mut self, context: &mut Context, node: usize, event: MemberEvent) -> Ruling {
         let name = context.name(node);
         match event {
-            MemberEvent::Started(list) => {
-                self.roster.note_start(node, list);
-                self.old_copies.note_start(node);
-            }
+            MemberEvent::Started(list) => self.roster.note_start(node, list),
             MemberEvent::Loaded(None) => {
                 let text = format!("{name} has loaded a state that no member ever had");
                 return Err(violation(Wrong::Agreement, text));
             }
             MemberEvent::Loaded(Some(point)) => {
-                self.roster.members[node].point = point;
+                self.note_move(node, point);
                 self.ledger.add_holder(&self.history, point, node);
             }
             MemberEvent::Executed(point) => {
-                let member = &mut self.roster.members[node];
-                member.point = point;
-                member.has_had_data |= point != ROOT;
+                self.note_move(node, point);
+                self.roster.members[node].has_had_data |= point != ROOT;
             }
+            MemberEvent::Aborted(deploy) => return self.check_aborted(&deploy),
             MemberEvent::Forked => {
                 let text =
                     format!("{name} has another state than a member had after the same slot");
@@ -193,6 +196,7 @@ impl<'c> ServiceJudge<'c> {
             ServiceEvent::Called(request) => _ = self.calls.insert(request.id, request),
             ServiceEvent::Reached(point) => self.history.points.push(point),
             ServiceEvent::Holders(holders) => return self.take_holders(context, holders),
+            ServiceEvent::SetAside(is_found) => return self.take_set_aside(context, is_found),
             ServiceEvent::Contact { ends, is_accepted } => {
                 self.roster.note_contact(ends, is_accepted, context.now);
             }
@@ -243,6 +247,27 @@ impl<'c> ServiceJudge<'c> {
             CommandEvent::Ordered(number, end) => self.end_order(context, number, end),
             CommandEvent::Unrestorable(_) => Ok(()),
         }
+    }
+
+    /// The members may abort a deploy, but a new version that would break an invariant is a fault of the program all the same.
+    fn check_aborted(&self, deploy: &Deploy) -> Ruling {
+        let versions = &self.service.versions;
+        let mut model = Model::default();
+        // A flaw in the history is reported once a member answers from it.
+        if deploy.version > self.history.points[deploy.point].version
+            && model
+                .follow(&self.history, deploy.point, self.service)
+                .is_ok()
+            && let Some(Flaw::Invariant { name, state, .. }) =
+                model.rehearse(&versions[deploy.version], &deploy.switch)
+        {
+            let version = &versions[deploy.version].name;
+            let text = format!(
+                "the invariant \"{name}\" would not hold after the upgrade to {version}, so the members have aborted it\n{state}"
+            );
+            return Err(violation(Wrong::Invariant, text));
+        }
+        Ok(())
     }
 
     /// A call as people read it.

@@ -1,10 +1,10 @@
 //! The program itself, on one machine that never fails. It gets the inputs of a history, and says what the answers must be.
 
-use super::history::{Change, History, Switch};
+use super::history::{Change, History, Point, Switch};
 use crate::config::ModeName;
 use crate::label;
 use crate::service::{Service, Version};
-use pasc_host::machine::{End, Machine, Restoring};
+use pasc_host::machine::{End, Machine, Restoring, verified};
 use pasc_service::Step;
 use pasc_service::calls::Outcome;
 use pasc_vm::error::ErrorCode;
@@ -17,6 +17,9 @@ use std::collections::{BTreeMap, HashMap};
 
 /// A timer counts as early beyond this many microseconds. The entry that set it may have been on its way for long.
 const EARLY: u64 = 120_000_000;
+
+/// The service's time counts as ahead beyond this many microseconds.
+const LEAD: u64 = 10_000_000;
 
 /// The outcome of a call, with the fingerprint and the body of its reply.
 pub(super) type Expected = (Outcome, u64, Vec<u8>);
@@ -55,6 +58,8 @@ pub(super) struct Model {
     pub(super) letters: HashMap<String, Vec<Letter>>,
     /// The order of the first timer that has fired early, and by how much.
     pub(super) early_timer: Option<(Vec<u8>, u64)>,
+    /// How far the first handler whose `now` was too late was ahead of the right clocks.
+    pub(super) lead: Option<u64>,
     outputs: Batch,
 }
 
@@ -95,12 +100,11 @@ impl Model {
                 .take_while(|point| *point != self.point),
         );
         for point in path.into_iter().rev() {
-            let at = history.points[point].at;
             self.point = point;
             match &history.points[point].change {
                 Change::Steps(steps) => steps
                     .iter()
-                    .try_for_each(|step| self.apply(step, at, service))?,
+                    .try_for_each(|step| self.apply(step, &history.points[point], service))?,
                 Change::Switch(switch) => {
                     self.switch(&service.versions[history.points[point].version], switch)?
                 }
@@ -153,7 +157,26 @@ impl Model {
         check_invariants(self.machine.insert(machine), None)
     }
 
-    fn apply(&mut self, step: &Step, at: u64, service: &Service) -> Result<(), Flaw> {
+    /// Converts the state for another version, within the limits that the members have for that. Returns the broken invariant, if any.
+    pub(super) fn rehearse(self, to: &Version, switch: &Switch) -> Option<Flaw> {
+        let mut old = self.machine?;
+        old.set_time(switch.time).ok()?;
+        let program = verified(&to.ordinary).ok()?;
+        let state = old.into_image().ok()?;
+        let rebuilt = Machine::rebuild(
+            ModeName::Plain,
+            program,
+            &switch.options,
+            state,
+            switch.limits,
+        );
+        let mut machine = rebuilt.ok()?;
+        machine.set_limits(&switch.limits);
+        check_invariants(&mut machine, None).err()
+    }
+
+    fn apply(&mut self, step: &Step, point: &Point, service: &Service) -> Result<(), Flaw> {
+        let at = point.at;
         if let (Ok(shift), Some(machine)) = (step.input[..].try_into(), &mut self.machine) {
             return machine
                 .shift_time(i64::from_le_bytes(shift))
@@ -165,6 +188,9 @@ impl Model {
             && due > at + EARLY
         {
             self.early_timer.get_or_insert((order, due - at));
+        }
+        if step.time > point.wall_time + LEAD {
+            self.lead.get_or_insert(step.time - point.wall_time);
         }
         let expected = self.run(step, service)?;
         if let Some(call) = step.call

@@ -1,86 +1,151 @@
-//! The scope of [`OldCopy`](Excuse::OldCopy).
+//! The scope of [`OldCopy`](Excuse::OldCopy) and [`SplitHistories`](Excuse::SplitHistories).
+//!
+//! A member on an old copy of its disk has forgotten its later votes. Together with a member that has missed those writes, it can form a
+//! majority that begins a second history. Neither can know better, so the service may go on with either history, on these terms:
+//!
+//! - It leaves the first history only for writes that were acknowledged between taking the copy and putting it back.
+//! - It returns to a history that it has left only once a majority has that history again. Until then, no member may answer from it.
+//! - A member that gives up acknowledged writes must first set files aside that hold them. Those must still exist when the run ends.
+//!
+//! So a write is gone for good only if no member with an intact disk knew it as decided, or if a later fault or restore takes these files.
 
 use super::ServiceJudge;
-use crate::judge::{Context, Excuse};
-use crate::service::MAX_MEMBERS;
+use super::history::ROOT;
+use crate::check::history::Wrong;
+use crate::judge::{Context, Excuse, Question, Ruling, violation};
+use std::ops::Range;
 
-/// How long an outvoted member may go on answering after its first wrong answer.
-const GRACE: u64 = 2_000_000;
 /// A write can be acknowledged this long after the votes for it were saved.
 const LATE_ANSWER: u64 = 2_000_000;
+/// A service that has answered no write for this long has no working majority.
+const SILENCE: u64 = 10_000_000;
 
 #[derive(Default)]
 pub(super) struct OldCopies {
-    pub(super) is_in_use: bool,
-    doubtful_until: u64,
-    doubtful_since: u64,
-    lost: Option<[usize; 2]>,
-    has_returned: bool,
-    outvoted_since: [Option<u64>; MAX_MEMBERS],
+    /// For each copy that has not begun a second history yet: when the writes that it lacks were acknowledged.
+    gaps: Vec<Range<u64>>,
+    /// The last acknowledged point of each history that the service has left.
+    left: Vec<usize>,
+    /// Each member that has given up its history, with the point that it had reached there.
+    given_up: Vec<(usize, usize)>,
+    /// The member and the call that the files which were set aside are being searched for.
+    sought: Option<(usize, u64)>,
 }
 
 impl OldCopies {
     pub(super) fn note_copy(&mut self, taken: u64, now: u64) {
-        self.is_in_use = true;
-        self.doubtful_since = taken;
-        self.doubtful_until = now + LATE_ANSWER;
+        self.gaps.push(taken..now + LATE_ANSWER);
     }
 
-    pub(super) fn note_start(&mut self, node: usize) {
-        self.outvoted_since[node] = None;
+    /// Whatever this member has set aside may be gone.
+    pub(super) fn note_damage(&mut self, node: usize) {
+        self.given_up.retain(|(other, _)| *other != node);
     }
 }
 
 impl ServiceJudge<'_> {
-    pub(super) fn is_outvoted(
-        &mut self,
-        context: &mut Context,
-        node: usize,
-        point: usize,
-        asked: u64,
-    ) -> bool {
-        self.follow_majority(point, asked);
-        let now = context.now;
-        if self.is_lost(point)
-            && now < *self.old_copies.outvoted_since[node].get_or_insert(now) + GRACE
-            && context.excuses.claim(Excuse::OldCopy)
-        {
-            return true;
-        }
+    /// An answer comes from this point. If the service may change to that history now, waives the writes that it lacks.
+    pub(super) fn change_history(&mut self, point: usize, asked: u64) {
+        let Some(broken) = self.ledger.first_broken(&self.history, point, asked) else {
+            return;
+        };
         let tip = self.ledger.tip();
-        if let Some(broken) = self.ledger.first_broken(&self.history, point, asked)
-            && broken.at >= self.old_copies.doubtful_since
-            && self.ledger.tip_before(self.old_copies.doubtful_until) == tip
-        {
-            self.ledger.waive_since(Excuse::OldCopy, broken.at);
-            let mut earlier = self.history.ancestry(tip);
-            let shared = earlier.find(|ancestor| self.history.includes(point, *ancestor));
-            self.old_copies.lost = Some([shared.unwrap_or(0), tip]);
-            self.old_copies.doubtful_until = 0;
-        }
-        false
-    }
-
-    fn follow_majority(&mut self, point: usize, asked: u64) {
-        if self.old_copies.has_returned || !self.is_lost(point) {
+        let lacks_only_gap =
+            |gap: &Range<u64>| gap.contains(&broken.at) && self.ledger.tip_before(gap.end) == tip;
+        if let Some(gap) = self.old_copies.gaps.iter().position(lacks_only_gap) {
+            self.old_copies.gaps.remove(gap);
+        } else if !self.has_returned(point, tip) {
             return;
         }
-        let holders = self.roster.nodes(|member| self.is_lost(member.point));
-        if holders.count_ones() >= 2
-            && let Some(broken) = self.ledger.first_broken(&self.history, point, asked)
-            && let Some([_, tip]) = &mut self.old_copies.lost
-        {
-            *tip = self.ledger.tip();
-            self.ledger.waive_since(Excuse::OldCopy, broken.at);
-            self.old_copies.has_returned = true;
-            self.old_copies.outvoted_since = Default::default();
+        self.ledger.waive_since(Excuse::OldCopy, broken.at);
+        self.old_copies.left.push(tip);
+    }
+
+    /// Whether a point belongs to a history that the service has left for that of `tip`, and a majority has that history again.
+    fn has_returned(&self, point: usize, tip: usize) -> bool {
+        let history = &self.history;
+        // The first point at which the two histories differ.
+        let own = history.ancestry(point);
+        let Some(branch) = own.take_while(|own| !history.includes(tip, *own)).last() else {
+            return false;
+        };
+        let holders = self
+            .roster
+            .nodes(|member| history.includes(member.point, branch));
+        let mut left = self.old_copies.left.iter();
+        left.any(|left| history.includes(*left, branch))
+            && 2 * holders.count_ones() as usize > self.roster.fewest
+    }
+
+    /// A member's replica has got to a point.
+    pub(super) fn note_move(&mut self, node: usize, to: usize) {
+        let member = &mut self.roster.members[node];
+        // A member that drops its state by itself still has to account for it.
+        if to == ROOT {
+            return;
+        }
+        let from = std::mem::replace(&mut member.point, to);
+        if self.history.diverge(from, to) {
+            self.old_copies.given_up.push((node, from));
         }
     }
 
-    fn is_lost(&self, point: usize) -> bool {
-        self.old_copies.lost.is_some_and(|[shared, tip]| {
-            let mut later = self.history.ancestry(tip).take_while(|lost| *lost > shared);
-            later.any(|lost| self.history.includes(point, lost))
-        })
+    /// Asks for the next write that must be in files which were set aside.
+    pub(super) fn seek_given_up_writes(&mut self, context: &mut Context) {
+        while let Some((node, point)) = self.old_copies.given_up.pop() {
+            if let Some(call) = self.last_lost_call(point) {
+                self.old_copies.sought = Some((node, call));
+                return context.ask(Question::SetAside(call));
+            }
+        }
+    }
+
+    /// The latest call up to a point that was acknowledged, and has not run in the live history. Files with that call have the earlier
+    /// ones too. Only calls with a key count, because only those are certain to be found.
+    fn last_lost_call(&self, point: usize) -> Option<u64> {
+        let history = &self.history;
+        let tip = self.ledger.tip();
+        let was_acknowledged = |point: &usize| {
+            let mut left = self.old_copies.left.iter();
+            left.any(|left| history.includes(*left, *point))
+        };
+        let is_lost = |call: &u64| {
+            self.calls.get(call).is_some_and(|request| request.has_key)
+                && !self.model.results.contains_key(call)
+        };
+        let own = history.ancestry(point);
+        let lost = own.take_while(|own| !history.includes(tip, *own));
+        lost.filter(was_acknowledged)
+            .find_map(|point| history.calls(point).filter(is_lost).last())
+    }
+
+    pub(super) fn take_set_aside(&mut self, context: &mut Context, is_found: bool) -> Ruling {
+        let Some((node, call)) = self.old_copies.sought.take() else {
+            return Ok(());
+        };
+        if !is_found {
+            let text = format!(
+                "{} has given up acknowledged writes, and no files that were set aside hold them; the last is {}",
+                context.name(node),
+                self.describe(call)
+            );
+            return Err(violation(Wrong::Kept, text));
+        }
+        context.count("histories_set_aside");
+        self.seek_given_up_writes(context);
+        Ok(())
+    }
+
+    /// Whether an old copy has left members with different histories, and no majority serves either.
+    pub(crate) fn is_split(&self, now: u64) -> bool {
+        let members = &self.roster.members[..self.roster.listed];
+        let mut pairs = members
+            .iter()
+            .flat_map(|one| members.iter().map(move |other| (one, other)));
+        !self.old_copies.left.is_empty()
+            && members
+                .iter()
+                .all(|member| member.served.is_none_or(|sent| now > sent + SILENCE))
+            && pairs.any(|(one, other)| self.history.diverge(one.point, other.point))
     }
 }

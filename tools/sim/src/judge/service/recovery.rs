@@ -85,12 +85,9 @@ impl ServiceJudge<'_> {
         }
         if self.stage.has_recovered(context.now) {
             self.check_late_timers(context)?;
+            self.seek_given_up_writes(context);
         }
         Ok(())
-    }
-
-    pub(crate) fn is_split(&self) -> bool {
-        self.old_copies.is_in_use
     }
 
     pub(super) fn check_rescue(&self, context: &mut Context, rescue: Rescue) -> Ruling {
@@ -99,7 +96,7 @@ impl ServiceJudge<'_> {
                 let excuse = if self.roster.has_lost_majority {
                     Some(Excuse::LostMajority)
                 } else {
-                    self.is_split().then_some(Excuse::SplitHistories)
+                    self.is_split(context.now).then_some(Excuse::SplitHistories)
                 };
                 (excuse, "the service needs a restore".to_owned())
             }

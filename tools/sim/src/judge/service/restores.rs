@@ -65,6 +65,7 @@ impl ServiceJudge<'_> {
         self.roster.note_replacement(source.is_some());
         self.orders.note_replacement(self.roster.listed);
         self.backup.is_outdated = true;
+        self.old_copies = Default::default();
     }
 
     pub(super) fn note_restored(&mut self, node: usize) {

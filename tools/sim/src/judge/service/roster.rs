@@ -51,7 +51,7 @@ pub(crate) struct Member {
     pub(super) awaits_data: bool,
     /// Whether it has given no answer since it was restored.
     pub(super) is_just_restored: bool,
-    /// Where its replica was last.
+    /// Where its replica was last, unless its data has been destroyed since.
     pub(super) point: usize,
     /// When it last answered any call.
     pub(super) answered: u64,
@@ -136,6 +136,7 @@ impl Roster {
         let member = &mut self.members[node];
         member.is_destroyed = true;
         member.has_hidden_damage = true;
+        member.point = ROOT;
     }
 
     pub(super) fn note_wipe(&mut self, node: usize) {
@@ -144,7 +145,6 @@ impl Roster {
         member.stray = None;
         member.is_just_restored = false;
         member.has_had_data = false;
-        member.point = ROOT;
         if member.fate == Fate::Renewed {
             member.fate = Fate::Open;
         }

@@ -31,9 +31,9 @@ impl Roster {
         if list >= self.listed {
             return;
         }
-        self.fewest = self.fewest.min(list);
         let named = &mut self.members[..list];
         if named.iter().all(|member| member.is_blank) {
+            self.fewest = self.fewest.min(list);
             for member in named {
                 member.stray.get_or_insert_default();
             }

@@ -22,7 +22,15 @@ pub(in crate::world) struct Restoring {
     began: u64,
     node: usize,
     offers: Offers,
-    backup: Option<Source>,
+    /// The id of the node's cluster when these offers were asked for.
+    cluster: Option<String>,
+    backup: Option<Backup>,
+}
+
+struct Backup {
+    source: Source,
+    /// The id of its cluster, if that had one before the backup began.
+    cluster: Option<String>,
 }
 
 impl World<'_> {
@@ -39,6 +47,7 @@ impl World<'_> {
             began: self.time,
             node,
             offers: Offers::new([node].into_iter(), self.time, lasts),
+            cluster: self.cluster_of(node),
             backup: None,
         };
         self.faults.restores.insert(index, restoring);
@@ -82,7 +91,7 @@ impl World<'_> {
     }
 
     /// Returns the backup once the node has said that it is a replica with every acknowledged write. Otherwise asks again.
-    fn continue_backup(&mut self, restoring: &mut Restoring) -> Result<Option<Source>, String> {
+    fn continue_backup(&mut self, restoring: &mut Restoring) -> Result<Option<Backup>, String> {
         if !self.collect_offers(&mut restoring.offers) {
             return Ok(None);
         }
@@ -101,7 +110,11 @@ impl World<'_> {
         self.report_loaded_states();
         let is_replica = taken
             .is_ok_and(|(archive, _)| archive.parts.iter().all(|it| it.part.verdict.is_replica));
-        Ok(is_replica.then(|| self.operators_file(BACKUP).copy()))
+        let cluster = std::mem::replace(&mut restoring.cluster, self.cluster_of(restoring.node));
+        Ok(is_replica.then(|| Backup {
+            source: self.operators_file(BACKUP).copy(),
+            cluster,
+        }))
     }
 
     fn cut_off_clients(&mut self, scope: Scope, cuts: bool) {
@@ -116,7 +129,7 @@ impl World<'_> {
 
     fn restore_backup(
         &mut self,
-        backup: &Source,
+        backup: &Backup,
         saver: usize,
         scope: Scope,
         down: u64,
@@ -145,15 +158,20 @@ impl World<'_> {
     }
 
     /// If a fault gets in the way, the operator mends the computer and tries again.
-    fn restore_node(&mut self, backup: &Source, node: usize, rejoins: bool) -> Result<(), String> {
+    fn restore_node(&mut self, backup: &Backup, node: usize, rejoins: bool) -> Result<(), String> {
         let mut restored = self.try_restore(backup, node, rejoins)?;
         if restored.is_err() {
             self.nodes[node].computer().mend();
             restored = self.try_restore(backup, node, rejoins)?;
         }
+        // A backup can rejoin only the cluster whose identity it has.
+        let mut clusters = (0..self.cluster.served).filter_map(|node| self.cluster_of(node));
+        let fits = backup
+            .cluster
+            .as_ref()
+            .is_some_and(|own| clusters.all(|id| id == *own));
         match restored {
-            // A backup from before the cluster had its identity cannot rejoin it.
-            Err(stopped) if rejoins && !stopped.is_unfinished && !self.is_marked(node) => {
+            Err(stopped) if rejoins && !fits && !stopped.is_unfinished && !self.is_marked(node) => {
                 return Ok(());
             }
             Err(stopped) => {
@@ -171,7 +189,7 @@ impl World<'_> {
 
     fn try_restore(
         &mut self,
-        backup: &Source,
+        backup: &Backup,
         node: usize,
         rejoins: bool,
     ) -> Result<Result<(), Stopped>, String> {
@@ -180,7 +198,7 @@ impl World<'_> {
             replaces: true,
             keeps_program: false,
         };
-        let shell = self.shell(Some(backup));
+        let shell = self.shell(Some(&backup.source));
         let restored = shell.restore(
             &self.plan(0)?,
             &self.cluster.nodes[node..=node],

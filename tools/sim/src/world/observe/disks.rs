@@ -13,6 +13,7 @@ use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
 use pasc_vm::process::{Batch, Outputs};
 use pasc_vm::record::needs_sync;
+use std::path::Path;
 
 /// A call that is being answered lies at most this far before the end of a log, as a rule.
 const RECENT_BYTES: usize = 64 << 10;
@@ -69,6 +70,17 @@ impl World<'_> {
             let name = snapshot_name(self.cluster.address(process));
             disk.durable_file(directory, &name).and_then(epoch_of) >= Some(record.epoch)
         }
+    }
+
+    /// Whether a directory beside or inside any node's data directory holds a call.
+    pub(super) fn is_set_aside(&self, call: u64) -> bool {
+        let live = Path::new(DIRECTORY);
+        self.nodes.iter().any(|node| {
+            let disk = &node.computer().disk;
+            let places = live.ancestors().take(2);
+            let mut others = places.flat_map(|place| disk.directories_in(place));
+            others.any(|path| path != live && disk.holds(&path, &call.to_le_bytes(), usize::MAX))
+        })
     }
 
     pub(super) fn holders(&self, call: u64, enough: usize) -> Nodes {

@@ -72,6 +72,9 @@ impl World<'_> {
                 let (held, kept) = self.sessions(&servers);
                 Event::Cluster(ClusterEvent::Sessions(held, kept))
             }
+            Question::SetAside(call) => {
+                Event::Service(ServiceEvent::SetAside(self.is_set_aside(call)))
+            }
             Question::Holders { call, enough } => {
                 Event::Service(ServiceEvent::Holders(self.holders(call, enough)))
             }

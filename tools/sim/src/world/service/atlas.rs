@@ -5,8 +5,10 @@
 
 use crate::judge::Misfit;
 use crate::judge::service::history::{Change, Point, ROOT, Switch};
+use crate::schedule::Clock;
 use crate::service::Service;
 use crate::service::sample::{Marks, Sample, number, position};
+use crate::world::node::SERVICE_DATE;
 use pasc_host::machine::Machine;
 use pasc_service::saved::Advance;
 use pasc_service::{Step, Version, module};
@@ -14,6 +16,8 @@ use std::collections::HashMap;
 
 pub(super) struct Atlas<'c> {
     service: &'c Service,
+    /// No clock without a fault is ahead of this one.
+    latest_clock: Clock,
     /// The index of the active version at each point.
     versions: Vec<usize>,
     /// The points that the judge has not got yet.
@@ -39,9 +43,13 @@ pub(super) enum Arrival {
 }
 
 impl<'c> Atlas<'c> {
-    pub(super) fn new(service: &'c Service) -> Atlas<'c> {
+    pub(super) fn new(service: &'c Service, clocks: &[Clock]) -> Atlas<'c> {
         Atlas {
             service,
+            latest_clock: Clock {
+                ahead: clocks.iter().map(|clock| clock.ahead).max().unwrap_or(0),
+                ppm: clocks.iter().map(|clock| clock.ppm).max().unwrap_or(0),
+            },
             versions: vec![0],
             new_points: Vec::new(),
             by_digest: HashMap::new(),
@@ -189,6 +197,10 @@ impl<'c> Atlas<'c> {
             parent,
             change,
             at,
+            wall_time: self
+                .latest_clock
+                .shows(at)
+                .saturating_add_signed(SERVICE_DATE),
             version,
         });
         self.versions.push(version);

@@ -18,7 +18,11 @@ use crate::config::Config;
 use crate::judge::service::history::ROOT;
 use crate::judge::service::{Fate, Roster, ServiceJudge};
 use crate::judge::{self, MemberEvent, Origin, ServiceEvent};
+use crate::schedule::Schedule;
 use crate::service::{MAX_CALLS, MAX_MEMBERS, Request, Service};
+use crate::story::Story;
+use pasc_core::settings::Resident;
+use pasc_service::{Version, is_replicated, offered_version};
 use pasc_vm::Program;
 use std::collections::BTreeMap;
 
@@ -33,6 +37,8 @@ pub(super) struct Member {
     /// What its next start gets: a version, and a wrong number of members.
     version: usize,
     wrong_list: Option<usize>,
+    /// The version that it has been started with, and its index, if that is an upgrade of the user's.
+    upgrade: Option<(usize, Version)>,
     /// When it gets which version.
     deploy: Option<(u64, usize)>,
     /// Whether the operator repeats `pasc members add` until it succeeds.
@@ -72,11 +78,11 @@ pub(super) struct Served<'c> {
 }
 
 impl<'c> Served<'c> {
-    pub(super) fn new(service: &'c Service, story: &crate::story::Story) -> Served<'c> {
+    pub(super) fn new(service: &'c Service, schedule: &Schedule, story: &Story) -> Served<'c> {
         Served {
             service,
             members: Default::default(),
-            atlas: atlas::Atlas::new(service),
+            atlas: atlas::Atlas::new(service, &schedule.clocks),
             most_words: 0,
             calls: Vec::new(),
             workers: Default::default(),
@@ -167,11 +173,15 @@ impl<'c> World<'c> {
         Some(self.launch_with(version, listed))
     }
 
-    pub(super) fn note_member_start(&mut self, node: usize) {
+    pub(super) fn note_member_start(&mut self, node: usize, residents: &[Resident]) {
         let Some(served) = &mut self.service else {
             return;
         };
         let member = &mut served.members[node];
+        let is_upgrade = (1..=served.service.upgrades).contains(&member.version);
+        let mut origins = residents.iter().map(|resident| &resident.origin);
+        let replica = origins.find(|origin| is_upgrade && is_replicated(&origin.program));
+        member.upgrade = Some(member.version).zip(replica.and_then(offered_version));
         member.point = None;
         member.waits_for = None;
         member.answers.clear();
@@ -184,6 +194,9 @@ impl<'c> World<'c> {
     pub(super) fn note_contact(&mut self, ends: [usize; 2], is_accepted: bool) {
         if self.service.is_none() {
             return;
+        }
+        if !is_accepted {
+            self.count("refused_links");
         }
         let is_renewed =
             |world: &World, node: usize| world.roster().members[node].fate == Fate::Renewed;

@@ -140,6 +140,7 @@ impl World<'_> {
         }
         self.kill(node, "its node gets an old copy of its disk", RESTART);
         self.replace_disk(node, disk);
+        self.count("old_copies");
         self.inject(node, Fault::OldCopy { taken });
     }
 

@@ -246,11 +246,13 @@ impl World<'_> {
             }
             Order::Add { .. } => {
                 self.count("member_changes");
+                self.count("additions");
                 self.note_node(node, "is a member");
                 self.served_mut().members[node].must_join = false;
             }
             Order::Remove { .. } => {
                 self.count("member_changes");
+                self.count("removals");
                 self.note_node(node, "is no member");
                 if was_leaving {
                     self.nodes[node].is_wanted = false;
@@ -267,6 +269,9 @@ impl World<'_> {
             Code::Undecided => OrderEnd::InDoubt,
             _ => OrderEnd::Refused,
         };
+        if let (Order::Remove { .. }, OrderEnd::Refused) = (&running.order, end) {
+            self.count("refused_removals");
+        }
         self.report_end(running.number, end);
     }
 

@@ -77,13 +77,7 @@ impl World<'_> {
     /// With the data of a majority intact, it only empties the members whose data is destroyed and that do not start or are refused.
     fn replace_losses(&mut self) -> Result<(), String> {
         self.tell_operator("the operator replaces what is lost");
-        let says_split = self
-            .served()
-            .members
-            .iter()
-            .flat_map(|it| &it.problems)
-            .any(|it| it.contains("have different histories"));
-        if self.roster().has_lost_majority || self.service_judge().is_split() && says_split {
+        if self.roster().has_lost_majority || self.service_judge().is_split(self.time) {
             self.report(Event::Service(ServiceEvent::Rescue(Rescue::Restore)));
             return self.restore_service();
         }

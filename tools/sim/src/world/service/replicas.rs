@@ -2,7 +2,8 @@
 
 use super::World;
 use super::atlas::Arrival;
-use crate::judge::{Answered, Event, MemberEvent, Origin, ServiceEvent};
+use crate::judge::service::history::Switch;
+use crate::judge::{Answered, Deploy, Event, MemberEvent, Origin, ServiceEvent};
 use crate::log::Sort;
 use crate::service::sample::refusal;
 use pasc_core::header;
@@ -37,19 +38,28 @@ impl World<'_> {
         self.report(Event::Member(node, MemberEvent::Loaded(point)));
         match located {
             Some((_, Arrival::Switched)) => self.count("switches"),
-            Some((point, Arrival::Aborted(_))) => self.note_aborted_switch(node, point, machine),
+            Some((point, Arrival::Aborted(time))) => {
+                self.note_aborted_switch(node, point, time, machine)
+            }
             _ => {}
         }
     }
 
-    fn note_aborted_switch(&mut self, node: usize, point: usize, machine: &mut Machine) {
+    fn note_aborted_switch(&mut self, node: usize, point: usize, time: u64, machine: &mut Machine) {
         self.count("refused_switches");
         let served = self.served();
         let service = served.service;
-        let versions = [served.members[node].version, served.atlas.version_at(point)];
-        if (1..=service.upgrades).contains(&versions[0])
-            && let Some(why) = refusal(machine)
-        {
+        let Some((version, offered)) = &served.members[node].upgrade else {
+            return;
+        };
+        let versions = [*version, served.atlas.version_at(point)];
+        let deploy = Deploy {
+            point,
+            version: *version,
+            switch: Switch::to(offered, time),
+        };
+        self.report(Event::Member(node, MemberEvent::Aborted(deploy.into())));
+        if let Some(why) = refusal(machine).filter(|_| !self.over) {
             let [new, old] = versions.map(|version| &service.versions[version].name);
             // An injected fault can abort a deploy too, so do not assume that the program is to blame.
             service.remarks.add(format!(

@@ -198,7 +198,8 @@ impl World<'_> {
                 }
             }
         }
-        let is_restoring = !self.served().restorations.is_empty();
+        let mut unfinished = self.served().restorations.iter();
+        let is_restoring = unfinished.any(|restoration| !restoration.rejoins());
         self.report(Event::Service(ServiceEvent::Restoring(is_restoring)));
         Ok(())
     }
@@ -361,6 +362,7 @@ impl World<'_> {
             restoration.skip(node);
         }
         if restoration.rejoins() {
+            self.count("rejoins");
             let is_from_backup = restoration.form.origin == Origin::Backup;
             return self.report(Event::Choice(Choice::Rejoin {
                 node,
