@@ -15,7 +15,7 @@ use pasc_vm::record::bytes_variable;
 use pasc_vm::record::stream::{Head, Image, Tail, is_sparse};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::trap::{Trap, TrapKind};
-use pasc_vm::upgrade::{NO_DATA, drop_variables};
+use pasc_vm::upgrade::discard_data;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
 use std::ops::Range;
@@ -494,7 +494,7 @@ impl Restoring {
         }
         // Until the log names the first version, a member can change its program freely.
         let (mut program, mut options) = (program.program().clone(), options.clone());
-        drop_variables(&mut program, [NO_DATA.to_owned()]);
+        discard_data(&mut program);
         options.limits = version::unlimited();
         Restoring::exactly(mode, verified(&program)?, &options.sealed(), saved)
     }

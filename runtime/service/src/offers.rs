@@ -3,7 +3,7 @@
 use crate::offered_version;
 use pasc_host::compact::Origin;
 use pasc_vm::limits::Limits;
-use pasc_vm::upgrade::{forces_rollback, is_rollback_mark};
+use pasc_vm::upgrade::{forces_rollback, unforced_identity};
 
 /// The last part. It differs whenever any other does.
 pub const OFFER_ID: &str = "the build of pasc";
@@ -13,15 +13,16 @@ pub fn describe_offer(origin: &Origin) -> Vec<(String, u64)> {
     let Some(version) = offered_version(origin) else {
         return Vec::new();
     };
-    let mut program = version.program.clone();
-    program.lifetime.dropped.retain(|it| !is_rollback_mark(it));
     let mut parts = vec![
         (
             "the option `--force-rollback`".to_owned(),
             forces_rollback(&version.program).into(),
         ),
         ("the release of pasc".to_owned(), version.revision as u64),
-        ("the program".to_owned(), program.identity() >> 16),
+        (
+            "the program".to_owned(),
+            unforced_identity(&version.program) >> 16,
+        ),
         (
             "the service's name".to_owned(),
             crc32fast::hash(version.name.as_bytes()).into(),

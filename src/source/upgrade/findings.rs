@@ -8,7 +8,7 @@ use pasc_vm::instructions::Instruction;
 use pasc_vm::peers::unreadable;
 use pasc_vm::program::migrations::Step;
 use pasc_vm::program::{HandlerKind, Region, TimerId};
-use pasc_vm::upgrade::{Fate, Plan, Schema, is_own_variable, listed};
+use pasc_vm::upgrade::{Fate, Loss, Plan, Schema, is_own_variable, listed};
 use std::collections::BTreeSet;
 
 #[derive(Default)]
@@ -58,7 +58,7 @@ impl Findings {
         for loss in plan
             .losses()
             .iter()
-            .filter(|it| !it.ends_with('`') || !it.starts_with("all of"))
+            .filter(|loss| !matches!(loss, Loss::Variable(_)))
         {
             findings.warnings.push(format!("this discards {loss}"));
         }

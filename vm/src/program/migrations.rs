@@ -27,7 +27,7 @@ pub struct Step {
 }
 
 /// What the compiler notes about a field of a record, for one step. [`Program`] cannot get further fields, so each note is an entry among
-/// its dropped variables.
+/// its dropped variables; see `released/dropped.rs`.
 #[derive(Clone, Copy, Debug)]
 pub enum FieldMark {
     /// The step writes a variable that is such a record, or has one outside collections, but never assigns the field.
@@ -36,26 +36,6 @@ pub enum FieldMark {
     Defaulted,
     /// The step takes this record, but never reads the field.
     Unread,
-}
-
-impl FieldMark {
-    fn word(self) -> &'static str {
-        match self {
-            FieldMark::Unset => " does not set ",
-            FieldMark::Defaulted => " does not fill in ",
-            FieldMark::Unread => " does not read ",
-        }
-    }
-
-    pub fn entry(self, step: &str, record: &str, field: &str) -> String {
-        format!("{step}{}{record}.{field}", self.word())
-    }
-
-    pub fn is_entry(dropped: &str) -> bool {
-        [FieldMark::Unset, FieldMark::Defaulted, FieldMark::Unread]
-            .iter()
-            .any(|it| dropped.contains(it.word()))
-    }
 }
 
 impl TypeTable {

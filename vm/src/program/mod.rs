@@ -35,6 +35,7 @@ pub use {instructions::released as isa, natives::released as native};
 
 use instructions::{FixedOffset, NativeId, StateOffset, Target};
 use packing::Packing;
+pub(crate) use released::Flag;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeSet;
 use types::{Type, TypeId, TypeTable};
@@ -50,9 +51,6 @@ pub struct TimerId(pub u32);
 /// A handler of a program: an index into [`Program::handlers`].
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Debug, Serialize, Deserialize)]
 pub struct HandlerId(pub u32);
-
-/// A mark among the dropped variables. No variable can have this name.
-pub(crate) const RELEASED_LAYOUT: &str = "short lists";
 
 /// A checked program.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -366,7 +364,7 @@ impl Program {
 
     /// Whether [`crate::upgrade::keep_released_layout`] has marked it to use memory exactly as `f147907` did.
     pub(crate) fn keeps_released_layout(&self) -> bool {
-        self.lifetime.dropped.iter().any(|it| it == RELEASED_LAYOUT)
+        self.lifetime.has_flag(Flag::ReleasedLayout)
     }
 
     /// The name of the extension that a number stands for.

@@ -3,7 +3,7 @@
 
 use crate::program::host_value::Value;
 use crate::program::types::{Field, TypeId, TypeTable, continue_hash, hash_bytes};
-use crate::program::{FieldDefault, Program};
+use crate::program::{FieldDefault, Flag, Program};
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -14,14 +14,10 @@ const CHANGES_FORMAT: u8 = 1;
 const MAX_VERSIONS: usize = 1_000;
 /// The names of a service's own variables and files begin with this.
 const OWN: &str = "pasc_";
-/// An entry among a program's dropped variables that lets it go back at any cost. The program's earlier digest follows.
-pub(super) const LATER_VERSIONS: &str = "later versions ";
-/// Likewise, one that makes a program take a state over exactly as `7fa589d` did.
-pub(super) const RELEASED_RULES: &str = "released rules ";
 
 pub(super) fn follows_released_rules(program: &Program) -> bool {
-    let mut dropped = program.lifetime.dropped.iter();
-    dropped.any(|it| it.starts_with(RELEASED_RULES))
+    let mut flags = program.lifetime.flags();
+    flags.any(|flag| matches!(flag, Flag::ReleasedRules { .. }))
 }
 
 #[derive(Clone, Copy, Default, Debug, Serialize, Deserialize)]
@@ -99,11 +95,9 @@ fn hash_source(program: &Program) -> u64 {
 impl Version {
     pub(super) fn of(program: &Program) -> Version {
         let steps = program.upgrade_steps();
-        let digest = program.lifetime.dropped.iter().find_map(|it| {
-            let digest = it
-                .strip_prefix(LATER_VERSIONS)
-                .or(it.strip_prefix(RELEASED_RULES));
-            digest?.parse().ok()
+        let digest = program.lifetime.flags().find_map(|flag| match flag {
+            Flag::ForcesRollback { digest } | Flag::ReleasedRules { digest } => Some(digest),
+            Flag::ReleasedLayout | Flag::NoData => None,
         });
         Version {
             source: hash_source(program),
@@ -181,11 +175,9 @@ impl Lineage {
     pub(super) fn advance(&mut self, program: &Program, version: Version) {
         let variables = program.types.fields(program.state_record);
         if !follows_released_rules(program) {
-            let is_variable = |it: &&String| {
-                !it.starts_with(OWN) && !it.trim_start_matches("timer ").contains(' ')
-            };
+            let dropped = program.lifetime.dropped_variables();
             self.dropped
-                .extend(program.lifetime.dropped.iter().filter(is_variable).cloned());
+                .extend(dropped.filter(|name| !name.starts_with(OWN)).cloned());
         }
         if let Some(index) = self.find(&version) {
             // Going back undoes the drops of the versions after it.

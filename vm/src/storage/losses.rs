@@ -6,6 +6,26 @@ use crate::program::conversion::{Change, Origin};
 use crate::program::migrations::{FieldMark, Step};
 use crate::program::types::{Type, TypeId, TypeTable};
 use std::collections::BTreeSet;
+use std::fmt;
+
+/// Values that a plan discards.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Loss {
+    /// The variable with this name is dropped.
+    Variable(String),
+    /// A conversion or a step leaves out what this phrase describes.
+    LeftOut(String),
+}
+
+impl fmt::Display for Loss {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        match self {
+            Loss::Variable(name) => write!(f, "all of `{name}`"),
+            Loss::LeftOut(phrase) => f.write_str(phrase),
+        }
+    }
+}
 
 /// A field of a stored record whose values a conversion discards.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -69,8 +89,8 @@ fn lost_fields(types: &TypeTable, stored: TypeId, change: &Change) -> BTreeSet<L
 }
 
 impl Planner<'_> {
-    /// Returns the phrases for [`Plan::losses`], and the problems with fields that seem to have been forgotten.
-    pub(super) fn count_losses(&self, plan: &Plan) -> (Vec<String>, Vec<String>) {
+    /// Returns [`Plan::losses`], and the problems with fields that seem to have been forgotten.
+    pub(super) fn count_losses(&self, plan: &Plan) -> (Vec<Loss>, Vec<String>) {
         let (old, types) = (self.old.variables(), &self.old.types);
         let (mut losses, mut problems) = (Vec::new(), Vec::new());
         for (index, (name, fate)) in plan.variables.iter().enumerate() {
@@ -78,12 +98,15 @@ impl Planner<'_> {
                 && !plan.unused.contains(&index)
                 && !is_own_variable(old, name)
             {
-                losses.push(format!("all of `{name}`"));
+                losses.push(Loss::Variable(name.clone()));
             }
         }
         for Carried { from, change, .. } in &plan.carried {
             let lost = lost_fields(types, old[*from].ty, change);
-            losses.extend(lost.iter().map(|it| it.describe(&old[*from].name)));
+            losses.extend(
+                lost.iter()
+                    .map(|field| Loss::LeftOut(field.describe(&old[*from].name))),
+            );
         }
         for Run { step, arguments } in &plan.runs {
             let unread = step
@@ -105,7 +128,8 @@ impl Planner<'_> {
                 let is_unread =
                     |it: &(String, &str)| Some(&it.0) == record.as_ref() && it.1 == taken.name;
                 if unread.iter().flatten().any(is_unread) {
-                    losses.push(format!("all of `{name}`, which `{title}` does not read"));
+                    let phrase = format!("all of `{name}`, which `{title}` does not read");
+                    losses.push(Loss::LeftOut(phrase));
                     continue;
                 }
                 let left_out = lost_fields(types, old[*from].ty, change)
@@ -130,7 +154,7 @@ impl Planner<'_> {
                          Add the field to the old record and copy it. To discard its values, set `{0}` explicitly",
                         field.name
                     )));
-                    losses.push(format!("{lost}, which `{title}` {how}"));
+                    losses.push(Loss::LeftOut(format!("{lost}, which `{title}` {how}")));
                 }
             }
         }

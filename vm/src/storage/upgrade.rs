@@ -7,12 +7,14 @@
 pub use super::ancestry::Ancestry;
 #[doc(hidden)]
 pub use super::lineage::is_own_variable;
-use super::lineage::{LATER_VERSIONS, Lineage, RELEASED_RULES, Version, follows_released_rules};
+use super::lineage::{Lineage, Version, follows_released_rules};
+#[doc(hidden)]
+pub use super::losses::Loss;
 pub use super::schema::Schema;
 use crate::program::conversion::{Change, Comparison, Origin, Unknown, default_of};
 use crate::program::migrations::Step;
 use crate::program::types::{Field, Type, TypeId};
-use crate::program::{HandlerId, HandlerKind, Program};
+use crate::program::{Flag, HandlerId, HandlerKind, Program};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
@@ -20,10 +22,6 @@ use std::sync::Arc;
 #[doc(hidden)]
 pub const WAYS_BACK: &str = "restore a backup from before the upgrade, or accept that with `--force-rollback` (`force_rollback = true` in a cluster file). \
     Either can lose data; to keep all of it, correct the newer version and deploy that";
-
-/// Among a service's dropped variables, this says that it has no data yet. Only the variables of pasc itself are then kept.
-#[doc(hidden)]
-pub const NO_DATA: &str = "all data";
 
 /// What becomes of a variable.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,8 +50,8 @@ pub struct Plan {
     /// That of the new state.
     pub(super) lineage: Lineage,
     goes_back: bool,
-    /// The variables and fields whose values it discards, as phrases.
-    losses: Vec<String>,
+    /// The variables and fields whose values it discards.
+    losses: Vec<Loss>,
     /// The migrations that it goes back over.
     passed: Vec<String>,
     /// If not, the new program continues with the words of the state as they are.
@@ -87,35 +85,46 @@ impl Run {
 
 /// Lets a program take over the state of a later version, even if that discards data or passes a migration.
 pub fn force_rollback(program: &mut Program) {
-    drop_variables(
-        program,
-        [format!("{LATER_VERSIONS}{}", program.digest.unwrap_or(0))],
-    );
+    let digest = program.digest.unwrap_or(0);
+    set_flag(program, Flag::ForcesRollback { digest });
 }
 
 /// Makes a program use memory exactly as `f147907` did.
 #[doc(hidden)]
 pub fn keep_released_layout(program: &mut Program) {
-    drop_variables(program, [crate::program::RELEASED_LAYOUT.to_owned()]);
+    set_flag(program, Flag::ReleasedLayout);
 }
 
 /// Makes a program take a state over exactly as `7fa589d` did.
 #[doc(hidden)]
 pub fn keep_released_rules(program: &mut Program) {
-    let mark = format!("{RELEASED_RULES}{}", program.digest.unwrap_or(0));
-    drop_variables(program, [mark]);
+    let digest = program.digest.unwrap_or(0);
+    set_flag(program, Flag::ReleasedRules { digest });
+}
+
+/// For a service that has no data yet: makes its program keep only the variables of pasc itself.
+#[doc(hidden)]
+pub fn discard_data(program: &mut Program) {
+    set_flag(program, Flag::NoData);
 }
 
 #[doc(hidden)]
 pub fn forces_rollback(program: &Program) -> bool {
-    let mut dropped = program.lifetime.dropped.iter();
-    dropped.any(|it| is_rollback_mark(it))
+    let mut flags = program.lifetime.flags();
+    flags.any(|flag| matches!(flag, Flag::ForcesRollback { .. }))
 }
 
-/// Whether [`force_rollback`] has added this entry to a program's dropped variables.
+/// The identity that a program would have without [`force_rollback`].
 #[doc(hidden)]
-pub fn is_rollback_mark(dropped: &str) -> bool {
-    dropped.starts_with(LATER_VERSIONS)
+pub fn unforced_identity(program: &Program) -> u64 {
+    let mut unforced = program.clone();
+    let dropped = &mut unforced.lifetime.dropped;
+    dropped.retain(|entry| !matches!(Flag::decode(entry), Some(Flag::ForcesRollback { .. })));
+    unforced.identity()
+}
+
+fn set_flag(program: &mut Program, flag: Flag) {
+    drop_variables(program, [flag.encode()]);
 }
 
 /// Adds a `drop` for each name. A program that has been damaged stays so.
@@ -135,7 +144,7 @@ impl Plan {
     /// The errors are sentences, one for each variable or migration that stands in the way.
     pub fn new(old: &Schema, program: &Program) -> Result<Plan, Vec<String>> {
         let (lineage, mut own) = (old.lineage(), Version::of(program));
-        if program.lifetime.dropped.iter().any(|it| it == NO_DATA) {
+        if program.lifetime.has_flag(Flag::NoData) {
             let mut plan = Planner {
                 old,
                 program,
@@ -185,7 +194,9 @@ impl Plan {
             return planner.plan(Unknown::Discarded, false);
         }
         // A program that has skipped a migration, or has another under the same number, needs other advice.
-        planner.runs(false).map_err(|problem| vec![problem])?;
+        planner
+            .runs(false)
+            .map_err(|obstacle| vec![obstacle.text])?;
         let losses = planner.losses();
         match lineage.migrations.get(&current.level) {
             Some(name) if passes_migration => Err(vec![format!(
@@ -201,15 +212,29 @@ impl Plan {
         }
     }
 
+    /// Whether the program's migrations can run only after another version has been deployed.
+    #[doc(hidden)]
+    pub fn needs_earlier_deploy(old: &Schema, program: &Program) -> bool {
+        let planner = Planner {
+            old,
+            program,
+            lineage: &old.lineage(),
+            own: Version::of(program),
+            obeys_drops: true,
+        };
+        let runs = planner.runs(false);
+        runs.is_err_and(|obstacle| obstacle.needs_earlier_deploy)
+    }
+
     /// The migrations and handlers that run, in their order.
     #[doc(hidden)]
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
         self.runs.iter().map(|it| &it.step)
     }
 
-    /// The variables and fields whose values are discarded, each as a phrase.
+    /// The variables and fields whose values are discarded.
     #[doc(hidden)]
-    pub fn losses(&self) -> &[String] {
+    pub fn losses(&self) -> &[Loss] {
         &self.losses
     }
 
@@ -345,7 +370,8 @@ impl<'p> Planner<'p> {
 
     fn plan(&self, unknown: Unknown<'p>, runs_handler: bool) -> Result<Plan, Vec<String>> {
         let (runs, current) = (
-            self.runs(runs_handler).map_err(|problem| vec![problem])?,
+            self.runs(runs_handler)
+                .map_err(|obstacle| vec![obstacle.text])?,
             self.lineage.version(self.lineage.current),
         );
         let (mut lineage, mut own) = (self.lineage.clone(), self.own);
@@ -438,9 +464,31 @@ impl<'p> Planner<'p> {
     }
 }
 
+/// Why a step cannot run.
+struct Obstacle {
+    text: String,
+    needs_earlier_deploy: bool,
+}
+
+impl Obstacle {
+    fn new(text: String) -> Obstacle {
+        Obstacle {
+            text,
+            needs_earlier_deploy: false,
+        }
+    }
+
+    fn skipped_deploy(text: String) -> Obstacle {
+        Obstacle {
+            text,
+            needs_earlier_deploy: true,
+        }
+    }
+}
+
 /// Which steps run.
 impl Planner<'_> {
-    fn runs(&self, runs_handler: bool) -> Result<Vec<Run>, String> {
+    fn runs(&self, runs_handler: bool) -> Result<Vec<Run>, Obstacle> {
         let (mut runs, mut done) = (Vec::new(), self.lineage.done());
         for step in self.program.upgrade_steps() {
             if if step.number == 0 {
@@ -461,7 +509,7 @@ impl Planner<'_> {
         Ok(runs)
     }
 
-    fn is_due(&self, step: &Step, done: u32) -> Result<bool, String> {
+    fn is_due(&self, step: &Step, done: u32) -> Result<bool, Obstacle> {
         let (
             Step {
                 name, number, body, ..
@@ -469,18 +517,18 @@ impl Planner<'_> {
             next,
         ) = (step, done + 1);
         match self.lineage.migrations.get(number) {
-            Some(other) if other != name => Err(format!(
+            Some(other) if other != name => Err(Obstacle::new(format!(
                 "the state has had `{other}`, but the program has `{name}`; if it is the same migration, keep the old name. \
                  If it is another, first merge the code that expects `{other}`, and give a new migration the number {next}"
-            )),
+            ))),
             _ if *number <= self.lineage.version(self.lineage.current).level => Ok(false),
-            _ if *number <= done => self.is_undone(step),
-            _ if *number > next => Err(format!(
+            _ if *number <= done => self.is_undone(step).map_err(Obstacle::new),
+            _ if *number > next => Err(Obstacle::skipped_deploy(format!(
                 "the state has not had migration {next}, which comes before `{name}`; first deploy a version that has migration {next}"
-            )),
-            _ if body.is_none() => Err(format!(
+            ))),
+            _ if body.is_none() => Err(Obstacle::skipped_deploy(format!(
                 "the state has not had `{name}`; first deploy a version that has its body"
-            )),
+            ))),
             _ => Ok(true),
         }
     }
@@ -528,7 +576,7 @@ impl Planner<'_> {
         record: TypeId,
         index: usize,
         earlier: &[Run],
-    ) -> Result<Origin, String> {
+    ) -> Result<Origin, Obstacle> {
         let (Field { name, ty }, title) = (&self.program.types.fields(record)[index], &step.name);
         let timer = format!("timer {name}");
         let is_timer = step.number > 0
@@ -548,10 +596,13 @@ impl Planner<'_> {
             } else {
                 "first deploy the version that added that one"
             };
-            return Err(format!(
-                "`{title}` takes `{name}`, which `{}` uses before it; {advice}",
-                first.name
-            ));
+            return Err(Obstacle {
+                text: format!(
+                    "`{title}` takes `{name}`, which `{}` uses before it; {advice}",
+                    first.name
+                ),
+                needs_earlier_deploy: first.number > 0,
+            });
         }
         let Some((from, stored)) = old else {
             let advice = if step.number == 0 {
@@ -562,8 +613,9 @@ impl Planner<'_> {
             let default = default_of(&self.program.lifetime.defaults, record, index)
                 .cloned()
                 .map(Origin::Default);
-            return default.ok_or_else(|| {
-                format!("`{title}` takes `{name}`, which the state does not have; {advice}")
+            return default.ok_or_else(|| Obstacle {
+                text: format!("`{title}` takes `{name}`, which the state does not have; {advice}"),
+                needs_earlier_deploy: step.number > 0,
             });
         };
         let change = if is_timer {
@@ -573,7 +625,7 @@ impl Planner<'_> {
         };
         change
             .map(|it| Origin::Old(from, it))
-            .map_err(|problem| format!("`{title}` takes `{name}`, but {problem}"))
+            .map_err(|problem| Obstacle::new(format!("`{title}` takes `{name}`, but {problem}")))
     }
 
     /// A migration gets a timer as a map from its keys to their deadlines.

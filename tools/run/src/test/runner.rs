@@ -14,7 +14,7 @@ use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::loader::state_before;
 use pasc_vm::process::{Failure, Options};
 use pasc_vm::program::{HandlerId, HandlerKind};
-
+use pasc_vm::upgrade::{Plan, Schema};
 use pasc_vm::{Program, Value};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -304,8 +304,9 @@ fn start<'p>(
     };
     let state = state_before(whose.program, options, *first as u32, values)
         .map_err(|why| (Code::Found, why))?;
+    let schema = Schema::from_bytes(&state.tail.types);
     process::resume(mode, whose, options, state).map_err(|error| {
-        let hint = if error.to_string().contains("first deploy") {
+        let hint = if schema.is_some_and(|old| Plan::needs_earlier_deploy(&old, whose.program)) {
             ". No state can get here in one deploy, so start the test from a later migration"
         } else {
             ""

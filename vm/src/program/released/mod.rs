@@ -1,4 +1,8 @@
-//! Reads program files of format 2, which the first release wrote.
+//! Reads program files of format 2, which the first release wrote. `dropped.rs` has the flags that releases keep among dropped variables.
+
+mod dropped;
+
+pub(crate) use dropped::Flag;
 
 use super::instructions::{Instruction, Kind, NativeId, Opcode, Word};
 use super::natives::Native;
