@@ -13,7 +13,7 @@ use super::scope::{Region, Scope};
 use super::test::Tests;
 use super::trees::ExprTypes;
 use super::uses::Uses;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, codes, phrases};
 use crate::resolve::{Files, Names};
 use crate::source::{SourceFile, Span};
 use crate::syntax::ast;
@@ -97,7 +97,7 @@ impl<'a> Checker<'a> {
     /// The error for a value of the wrong type.
     pub(super) fn mismatch(&self, expected: TypeId, found: TypeId, span: Span) -> Diagnostic {
         let (expected, found) = (self.type_name(expected), self.type_name(found));
-        let message = format!("expected `{expected}`, found `{found}`");
+        let message = phrases::wrong_type(&expected, format_args!("`{found}`"));
         Diagnostic::new(&codes::MISMATCH, span, message)
     }
 }

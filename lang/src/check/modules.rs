@@ -4,7 +4,7 @@
 //! forms, so the rest of the checker treats a qualified name like any other.
 
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, codes, phrases};
 use crate::resolve::{OWN_NAMES, TimerName, VariableName, qualified};
 use crate::syntax::ast;
 
@@ -135,14 +135,11 @@ impl<'a> Checker<'a> {
         match self.names.module(owner).prefix {
             _ if owner == self.functions.module => format!("write `{name}`"),
             Some(prefix) if self.scope.find(prefix).is_some() => {
-                format!(
-                    "write `{prefix}.{name}`, and rename the variable `{prefix}`, which hides the module"
-                )
+                let hint = phrases::add_prefix(prefix, name);
+                format!("{hint}, and rename the variable `{prefix}`, which hides the module")
             }
-            Some(prefix) => format!("write `{prefix}.{name}`"),
-            None => format!(
-                "the main file declares `{name}`; `use` that file, and write its name as a prefix"
-            ),
+            Some(prefix) => phrases::add_prefix(prefix, name),
+            None => phrases::use_main_file(name),
         }
     }
 }

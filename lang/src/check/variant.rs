@@ -119,12 +119,15 @@ impl Checker<'_> {
                     format!("`{name}` holds no values"),
                     format!("write `{name}`"),
                 ),
+                1 => (
+                    format!("`{name}` holds 1 value, not {}", given.len()),
+                    format!("write `{name}({})`", types.join(", ")),
+                ),
                 count => (
                     format!("`{name}` holds {count} values, not {}", given.len()),
                     format!("write `{name}({})`", types.join(", ")),
                 ),
             };
-            let message = message.replace(" 1 values", " 1 value");
             return self.reject(Diagnostic::new(&codes::WRONG_COUNT, span, message).hint(hint));
         }
         let values: Vec<Option<Expr>> = given

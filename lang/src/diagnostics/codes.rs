@@ -25,7 +25,20 @@ pub struct Code {
 impl Code {
     /// Whether it reports an unknown name.
     pub fn is_about_names(&self) -> bool {
-        self.title.starts_with("unknown ")
+        [
+            &UNKNOWN_NAME,
+            &UNKNOWN_TYPE,
+            &UNKNOWN_MESSAGE,
+            &UNKNOWN_FIELD,
+            &UNKNOWN_METHOD,
+            &UNKNOWN_FUNCTION,
+            &UNKNOWN_PARAMETER,
+            &UNKNOWN_RECORD,
+            &UNKNOWN_TIMER,
+            &UNKNOWN_VARIANT,
+            &UNKNOWN_MODULE,
+        ]
+        .contains(&self)
     }
 }
 

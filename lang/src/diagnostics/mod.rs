@@ -5,6 +5,7 @@
 pub mod codes;
 mod diagnostic;
 mod lacks;
+pub(crate) mod phrases;
 mod render;
 mod suggest;
 

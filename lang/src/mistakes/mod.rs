@@ -12,7 +12,7 @@ mod outline;
 mod recognise;
 mod syntax;
 
-use crate::diagnostics::{Diagnostic, LACKS, codes};
+use crate::diagnostics::{Diagnostic, LACKS, codes, phrases};
 use crate::source::SourceFile;
 use around::Around;
 
@@ -43,9 +43,7 @@ fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) {
         diagnostic.span = span;
         Some(hint)
     } else if diagnostic.code == &codes::SYNTAX {
-        let expected = diagnostic.message.split_once(", expected ");
-        let expected = expected.map_or("", |(_, expected)| expected);
-        let Some(guess) = syntax::guess(&around, expected) else {
+        let Some(guess) = syntax::guess(&around, phrases::expectation(diagnostic)) else {
             return;
         };
         if let Some((span, message)) = guess.instead {
@@ -57,19 +55,13 @@ fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) {
         Some("to insert a value, write it between the braces: `\"{done} of {total}\"`".to_string())
     } else if diagnostic.code == &codes::BAD_CHARACTER {
         syntax::character(text, &around).map(str::to_string)
-    } else if is_declared_elsewhere(diagnostic, text) {
+    } else if phrases::is_declared_elsewhere(diagnostic, text) {
+        // A name from another file is no habit.
         None
     } else {
         names::hint(diagnostic, text, &around)
     };
     diagnostic.hint = hint.or(diagnostic.hint.take());
-}
-
-/// Whether the hint shows that another file declares this name, which is then no habit.
-fn is_declared_elsewhere(diagnostic: &Diagnostic, name: &str) -> bool {
-    let hint = diagnostic.hint.as_deref().unwrap_or("");
-    hint.starts_with("write `") && hint.contains(&format!(".{name}`"))
-        || hint.contains(&format!("declares `{name}`"))
 }
 
 /// A text in single quotes is one mistake, not one for each quote.

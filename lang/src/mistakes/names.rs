@@ -1,7 +1,7 @@
 //! Names that other languages have and this one does not.
 
 use super::around::{Around, word_at_start};
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, codes, phrases};
 
 /// What stands for null.
 pub(super) const NO_VALUE: &str =
@@ -308,7 +308,7 @@ fn decrement(text: &str) -> Option<String> {
 
 /// Values of another type where a habit explains them.
 fn value(diagnostic: &Diagnostic, around: &Around) -> Option<String> {
-    let wants = |ty: &str| diagnostic.message.starts_with(&format!("expected `{ty}`"));
+    let wants = |ty: &str| phrases::expects_type(diagnostic, ty);
     if wants("bool") && matches!(around.last_word(), "or" | "and") && around.tail().contains("==") {
         let word = around.last_word();
         return Some(format!(

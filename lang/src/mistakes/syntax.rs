@@ -2,6 +2,7 @@
 
 use super::around::{Around, is_word, word_at_end, word_at_start};
 use super::names::NO_VALUE;
+use crate::diagnostics::phrases;
 use crate::source::Span;
 
 /// What was probably meant.
@@ -193,10 +194,10 @@ fn missing_part(around: &Around, expected: &str) -> Option<Guess> {
         ("`{`", _) if first == "state" => {
             "put state variables in braces: `state { total: int = 0 }`".to_string()
         }
-        ("a text in quotes", _) => {
+        (phrases::A_TEXT, _) => {
             format!("add a title: `{first} \"the total is positive\" {{ … }}`")
         }
-        (_, "let" | "var") if expected.starts_with("a declaration") => {
+        (phrases::A_DECLARATION, "let" | "var") => {
             "outside a handler, declare variables in `state { … }` and constants with `const`"
                 .to_string()
         }

@@ -7,7 +7,7 @@ use lalrpop_util::ParseError;
 
 use super::builder::{Builder, Skipped};
 use super::token::Token;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, codes, phrases};
 use crate::source::{Lines, Span};
 
 impl<'s> Builder<'s> {
@@ -61,7 +61,7 @@ impl<'s> Builder<'s> {
             Some(_) => format!("unexpected `{}`", self.source.slice(span)),
         };
         let message = match expectation(&expected, skipped) {
-            Some(expectation) => format!("{found}, expected {expectation}"),
+            Some(expectation) => phrases::syntax_error(&found, &expectation),
             None => found,
         };
         let hint = match token {
@@ -176,7 +176,7 @@ impl<'s> Builder<'s> {
 fn expectation(expected: &[&str], skipped: Skipped) -> Option<String> {
     let has = |name: &str| expected.contains(&name);
     if has("param") && has("record") && !has("lower") {
-        return Some("a declaration such as `on`, `message` or `state`".to_string());
+        return Some(phrases::A_DECLARATION.to_string());
     }
     if skipped == Skipped::Step && has("start") && has("expect") && !has("param") {
         return Some("`start`, `send`, `advance`, `expect` or `assert`".to_string());
@@ -197,7 +197,7 @@ fn expectation(expected: &[&str], skipped: Skipped) -> Option<String> {
             "number" => "a number".to_string(),
             "lower" => "a name".to_string(),
             "upper" => "a capitalized name".to_string(),
-            "text" => "a text in quotes".to_string(),
+            "text" => phrases::A_TEXT.to_string(),
             sign => format!("`{sign}`"),
         })
         .collect();
