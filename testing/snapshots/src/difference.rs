@@ -161,9 +161,9 @@ fn fields(expected: &str, got: &str, out: &mut String) {
     compare(&expected, &got, String::new(), &mut found);
     if found.len() > 1 {
         // The checksum of a message follows from the rest of it.
-        found.retain(|text| !text.starts_with("crc: "));
+        found.retain(|(place, _)| place != "crc");
     }
-    for (index, text) in found.iter().enumerate() {
+    for (index, (_, text)) in found.iter().enumerate() {
         if index == MAX_FIELDS {
             let _ = writeln!(out, "        = and {} more", found.len() - MAX_FIELDS);
             break;
@@ -172,7 +172,8 @@ fn fields(expected: &str, got: &str, out: &mut String) {
     }
 }
 
-fn compare(expected: &Json, got: &Json, place: String, found: &mut Vec<String>) {
+/// Adds the place of each value that differs, with a description.
+fn compare(expected: &Json, got: &Json, place: String, found: &mut Vec<(String, String)>) {
     let inner = |key: &str| match place.as_str() {
         "" => key.to_owned(),
         _ => format!("{place}.{key}"),
@@ -182,18 +183,23 @@ fn compare(expected: &Json, got: &Json, place: String, found: &mut Vec<String>) 
             for (key, expected) in left {
                 match right.get(key) {
                     Some(got) => compare(expected, got, inner(key), found),
-                    None => found.push(format!("{} is missing", inner(key))),
+                    None => found.push((place.clone(), format!("{} is missing", inner(key)))),
                 }
             }
             let added = right.keys().filter(|key| !left.contains_key(*key));
-            found.extend(added.map(|key| format!("{} was not expected", inner(key))));
+            found.extend(
+                added.map(|key| (place.clone(), format!("{} was not expected", inner(key)))),
+            );
         }
         (Json::Array(left), Json::Array(right)) if left.len() == right.len() => {
             for (index, (expected, got)) in left.iter().zip(right).enumerate() {
                 compare(expected, got, format!("{place}[{index}]"), found);
             }
         }
-        _ if expected != got => found.push(format!("{place}: expected {expected}, got {got}")),
+        _ if expected != got => {
+            let text = format!("{place}: expected {expected}, got {got}");
+            found.push((place, text));
+        }
         _ => {}
     }
 }
