@@ -1,7 +1,8 @@
 //! The data directory of `pasc serve`. It holds the cluster file, and a directory for each node on this machine.
 
 use super::layout::Layout;
-use super::program::SERVICE;
+use super::owner::Owner;
+use super::released;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_host::log::MARK;
@@ -9,8 +10,6 @@ use std::fs::{self, File, TryLockError};
 use std::path::Path;
 
 pub(crate) const FILE: &str = "cluster.toml";
-/// Starts the first line of the cluster file; the rest of the line names the server and its nodes.
-const HEADING: &str = "# `pasc serve` rewrites this file at each start. This directory holds ";
 
 /// Creates the data directory, and keeps other servers out of it.
 pub(super) fn lock(data: &Path) -> Result<File, Failed> {
@@ -36,7 +35,8 @@ pub(crate) fn is_in_use(directory: &Path) -> bool {
 }
 
 fn text_of(layout: &Layout) -> String {
-    format!("{HEADING}{}\n{}", layout.role, layout.cluster_file)
+    let heading = released::heading(&layout.owner);
+    format!("{heading}\n{}", layout.cluster_file)
 }
 
 /// Writes the cluster file, unless the directory belongs to a different server, which would seem to have lost its data.
@@ -86,16 +86,15 @@ pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), 
         Ok(false) => String::new(),
         _ => crate::load::cluster::read_text(cluster)?,
     };
-    match (role(&before), &layout.role) {
+    match (released::owner(&before), &layout.owner) {
         (None, _) if !before.is_empty() => {
             return refuse("it has a cluster.toml that `pasc serve` did not write".to_owned());
         }
-        (Some(old), new) if !is_same_role(old, new, may_grow) && !stored.is_empty() => {
-            let service = |role: &str| Some(role.split_once(SERVICE)?.1.to_owned());
-            let is_resized = service(old).is_some() && service(old) == service(new);
-            let hint = match is_resized && [old, new].iter().any(|it| it.contains(" nodes of ")) {
-                true => ". To change `--nodes`, restore a backup into a new directory",
-                false => "",
+        (Some(old), new) if !old.is_same(new, may_grow) && !stored.is_empty() => {
+            let hint = if old.differs_in_node_count(new) {
+                ". To change `--nodes`, restore a backup into a new directory"
+            } else {
+                ""
             };
             return refuse(format!(
                 "it holds {old}, but the options describe {new}{hint}"
@@ -130,21 +129,9 @@ pub(super) fn holds_member(data: &Path) -> bool {
     stored_nodes(data).is_ok_and(|nodes| nodes.iter().any(|node| node.starts_with('n')))
 }
 
-/// The role that an earlier start has saved.
-pub(super) fn saved_role(data: &Path) -> Option<String> {
-    let text = crate::load::cluster::read_text(&data.join(FILE)).ok()?;
-    role(&text).map(str::to_owned)
-}
-
-fn role(cluster_file: &str) -> Option<&str> {
-    cluster_file.lines().next()?.strip_prefix(HEADING)
-}
-
-/// In a cluster that may grow or shrink, `member 2 of 3 of zookeeper` is the same as `member 2 of 5 of zookeeper`.
-fn is_same_role(old: &str, new: &str, may_grow: bool) -> bool {
-    let (mut old_parts, mut new_parts) = (old.split(" of "), new.split(" of "));
-    old == new
-        || may_grow && old_parts.next() == new_parts.next() && old_parts.last() == new_parts.last()
+/// The owner that an earlier start has saved.
+pub(super) fn saved_owner(data: &Path) -> Option<Owner> {
+    released::owner(&crate::load::cluster::read_text(&data.join(FILE)).ok()?)
 }
 
 /// The nodes that have saved state in a directory. Copies that were set aside have a dot in their names.
@@ -161,13 +148,22 @@ fn stored_nodes(data: &Path) -> std::io::Result<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
+    use super::super::owner::{Nodes, Server};
     use super::*;
 
     #[test]
     fn no_damage_makes_the_cluster_file_look_like_another_server() {
-        let text = format!("{HEADING}member 2 of 3 of zookeeper\nname = \"zookeeper\"\n");
+        let owner = Owner {
+            nodes: Nodes::Member {
+                id: 2,
+                count: Some(3),
+            },
+            server: Server::Builtin("zookeeper".to_owned()),
+        };
+        let text = format!("{}\nname = \"zookeeper\"\n", released::heading(&owner));
         let is_harmless = |found: &[u8]| {
-            is_damaged(found, &text) || role(&String::from_utf8_lossy(found)) == role(&text)
+            is_damaged(found, &text)
+                || released::owner(&String::from_utf8_lossy(found)).as_ref() == Some(&owner)
         };
         for bit in 0..8 * text.len() {
             let mut found = text.clone().into_bytes();

@@ -2,6 +2,7 @@
 
 use super::member_list::MemberList;
 use super::options::{Builtin, ServeArgs};
+use super::owner::{Nodes, Owner, Server};
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::merge::merge;
 use pasc_zookeeper::ZooCfg;
@@ -15,8 +16,7 @@ const NODE_PORT_OFFSET: u16 = 10_000;
 
 /// What runs on this machine.
 pub(super) struct Layout {
-    /// Says which server and which member this is, as in `member 2 of 3 of zookeeper`.
-    pub(super) role: String,
+    pub(super) owner: Owner,
     pub(super) own_nodes: Vec<String>,
     pub(super) cluster_file: Table,
 }
@@ -36,8 +36,14 @@ impl Layout {
         let members = MemberList::of(args, node_port)?;
         let mut layout = match args.id {
             _ if count == 1 => Layout::single(server, node_port),
-            Some(id) => Layout::cluster(server, format!("member {id} of {count}"), [id]),
-            None => Layout::cluster(server, format!("{count} nodes"), 1..=count),
+            Some(id) => {
+                let nodes = Nodes::Member {
+                    id: id.into(),
+                    count: Some(count),
+                };
+                Layout::cluster(server, nodes, [id])
+            }
+            None => Layout::cluster(server, Nodes::All(count), 1..=count),
         };
         if count > 1 {
             layout.set_count(server, count, node_port);
@@ -92,7 +98,14 @@ impl Layout {
                 let text = "`--node-port` is not for an ensemble; its nodes use the first port of `server.N`";
                 return Err(Failed::usage(text));
             }
-            Some(id) => Layout::cluster(server, format!("member {id}"), [id]),
+            Some(id) => Layout::cluster(
+                server,
+                Nodes::Member {
+                    id: id.into(),
+                    count: None,
+                },
+                [id],
+            ),
             None => Layout::single(server, node_port(args, zoo_cfg.client_port())?),
         };
         layout.add(zoo_cfg.tables());
@@ -110,7 +123,10 @@ impl Layout {
             Builtin::Simplekv => "cluster",
         };
         Layout {
-            role: format!("a single node of {name}"),
+            owner: Owner {
+                nodes: Nodes::Single,
+                server: Server::Builtin(name.to_owned()),
+            },
             own_nodes: vec![name.to_owned()],
             cluster_file: toml! {
                 extends = (format!("builtin:{name}/{base}.toml"))
@@ -120,10 +136,13 @@ impl Layout {
         }
     }
 
-    fn cluster(server: Builtin, role: String, own: impl IntoIterator<Item: Display>) -> Layout {
+    fn cluster(server: Builtin, nodes: Nodes, own: impl IntoIterator<Item: Display>) -> Layout {
         let name = server.name();
         Layout {
-            role: format!("{role} of {name}"),
+            owner: Owner {
+                nodes,
+                server: Server::Builtin(name.to_owned()),
+            },
             own_nodes: own.into_iter().map(|number| format!("n{number}")).collect(),
             cluster_file: toml! {
                 extends = (format!("builtin:{name}/cluster.toml"))

@@ -8,7 +8,9 @@ mod forgotten;
 mod layout;
 mod member_list;
 mod options;
+mod owner;
 mod program;
+mod released;
 mod zoo_cfg;
 
 pub(super) use directory::{FILE, is_in_use};

@@ -4,6 +4,7 @@ use super::directory;
 use super::layout::{Layout, absolute, node_port};
 use super::member_list::MemberList;
 use super::options::ServeArgs;
+use super::owner::{Nodes, Owner, Server};
 use pasc_console::exit::Failed;
 use pasc_run::cli::process::{limits, params};
 use pasc_traces::json;
@@ -12,8 +13,6 @@ use std::path::Path;
 use toml::{Table, Value, toml};
 
 const PORT: u16 = 8080;
-/// In a role, this stands before the name.
-pub(super) const SERVICE: &str = " of the service ";
 /// Leaves room in an address for a member's number and a suffix such as `-gateway`.
 const MAX_NAME_BYTES: usize = 48;
 
@@ -29,7 +28,7 @@ impl Layout {
             args,
             path,
             &program,
-            service_name(path, directory::saved_role(data)),
+            service_name(path, directory::saved_owner(data)),
         )
     }
 
@@ -45,12 +44,21 @@ impl Layout {
         let members = MemberList::of(args, node_port)?;
         let named = |(id, address): (&u16, &String)| (format!("n{id}"), address.as_str().into());
         let listen = Table::from_iter(members.0.iter().map(named));
-        let (role, own) = match usize::from(args.id.unwrap_or(1)) {
-            _ if args.nodes.is_some() && count > 1 => (format!("{count} nodes"), 1..=count),
-            id => (format!("member {id} of {count}"), id..=id),
+        let id = args.id.unwrap_or(1);
+        let (nodes, own) = if args.nodes.is_some() && count > 1 {
+            (Nodes::All(count), 1..=count)
+        } else {
+            let member = Nodes::Member {
+                id: id.into(),
+                count: Some(count),
+            };
+            (member, id.into()..=id.into())
         };
         let mut layout = Layout {
-            role: format!("{role}{SERVICE}{name}"),
+            owner: Owner {
+                nodes,
+                server: Server::Service(name.clone()),
+            },
             own_nodes: own.map(|number| format!("n{number}")).collect(),
             cluster_file: toml! {
                 name = (name.as_str())
@@ -116,9 +124,9 @@ pub(crate) fn cluster_file(
 }
 
 /// The stored state belongs to a name, so the service keeps it when its file is renamed.
-fn service_name(path: &Path, saved_role: Option<String>) -> String {
-    if let Some((_, name)) = saved_role.unwrap_or_default().split_once(SERVICE) {
-        return name.to_owned();
+fn service_name(path: &Path, saved: Option<Owner>) -> String {
+    if let Some(Server::Service(name)) = saved.map(|owner| owner.server) {
+        return name;
     }
     let stem = path.file_stem().unwrap_or_default().to_string_lossy();
     let plain = stem.replace(|c: char| !c.is_ascii_alphanumeric() && c != '-', "_");
