@@ -7,6 +7,7 @@ use crate::obstacles::{PORT_ADVICE, persist, wait_for_address};
 use crate::plan::HttpPort;
 use crate::restart::{self, Cause};
 use pasc_console::exit::{Code, Failed};
+use pasc_host::log_marks::CORRUPTION;
 use pasc_node::memory::{self, Policy};
 use pasc_node::{Ended, Extras, Node, Setup};
 use std::io::ErrorKind;
@@ -41,7 +42,7 @@ pub fn supervise_with(
     let mut node = match Policy::Abort.apply(|| Node::start_with(setup, extras)) {
         Err(error) if memory::refusals() > 0 => return Err(Failed::io(error)),
         Err(error) if error.is_corruption() => {
-            log::error!("corruption detected: {error}");
+            log::error!("{CORRUPTION}: {error}");
             restart::after(Cause::Trap, false)
         }
         started => started.map_err(failed)?,
@@ -61,11 +62,11 @@ pub fn supervise_with(
         Ok(Ended::Corrupted(why)) if node.has_damaged_code() => Err(Failed::new(
             Code::Trap,
             format!(
-                "corruption detected: {why}. The system's cache of that file may be damaged, so reboot this machine"
+                "{CORRUPTION}: {why}. The system's cache of that file may be damaged, so reboot this machine"
             ),
         )),
         Ok(Ended::Corrupted(why)) => {
-            log::error!("corruption detected: {why}");
+            log::error!("{CORRUPTION}: {why}");
             restart::after(Cause::Trap, node.was_useful())
         }
         Err(error) if error.is_out_of_memory() => {
@@ -88,7 +89,7 @@ fn serve_http(node: &mut Node, HttpPort { mut settings, tls }: HttpPort) -> Resu
         settings.listen,
     );
     settings.on_corruption = |what| {
-        log::error!("corruption detected: {what}");
+        log::error!("{CORRUPTION}: {what}");
         restart::after(Cause::Trap, true)
     };
     let on_corruption = settings.on_corruption;

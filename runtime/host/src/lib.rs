@@ -42,6 +42,8 @@ mod header_words;
 #[doc(hidden)]
 pub mod known;
 pub mod log;
+#[doc(hidden)]
+pub mod log_marks;
 pub mod machine;
 pub mod mark;
 pub mod members;

@@ -7,6 +7,7 @@ use pasc_cluster::local::start;
 use pasc_cluster::remote;
 use pasc_console::exit::Failed;
 use pasc_console::report::grouped;
+use pasc_host::log_marks::{CORRUPTION, LISTENING, REPAIRED};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::path::{Path, PathBuf};
@@ -177,10 +178,10 @@ impl<'s> Cluster<'s> {
         let tell = move |line: Option<String>| {
             let news = match line {
                 None => News::Ended(node, std::mem::take(&mut last)),
-                Some(line) if line.contains("corruption detected") => News::Noticed(node),
-                Some(line) if line.contains("repaired `") => News::Repaired,
+                Some(line) if line.contains(CORRUPTION) => News::Noticed(node),
+                Some(line) if line.contains(REPAIRED) => News::Repaired,
                 Some(line) => {
-                    let port = line.split("listening on 127.0.0.1:").nth(1);
+                    let port = line.split(&format!("{LISTENING}127.0.0.1:")).nth(1);
                     let port = port.and_then(|port| port.parse().ok());
                     last = line;
                     match port {

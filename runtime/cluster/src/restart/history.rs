@@ -4,6 +4,7 @@
 //! that can still serve.
 
 use pasc_console::exit::{Code, Failed};
+use pasc_host::log_marks::RESTARTING;
 use pasc_node::{Restarts, memory};
 use std::fmt;
 use std::time::Duration;
@@ -150,7 +151,7 @@ impl<'t> History<'t> {
             }
             false => "",
         };
-        Some(format!("restarting after {event}{verdict}"))
+        Some(format!("{RESTARTING}{event}{verdict}"))
     }
 
     /// How long to wait before the next start, unless that is pointless.

@@ -3,6 +3,7 @@
 use crate::setup::Restarts;
 use pasc_core::logbook::Logbook;
 use pasc_core::system::Level;
+use pasc_host::log_marks::REPAIRED;
 use pasc_host::machine::Machine;
 use pasc_vm::process::{Damage, Owner};
 use serde::Serialize;
@@ -91,7 +92,7 @@ impl Faults {
                 let text = format!("cannot repair `{process}`: {place}, word {word}, {bits}");
                 return self.log.write(Level::Error, &text);
             };
-            let text = format!("repaired `{process}`: {place}, copy {copy}, word {word}, {bits}");
+            let text = format!("{REPAIRED}{process}`: {place}, copy {copy}, word {word}, {bits}");
             self.log.frequent(Level::Warning, &text);
             let key = (process.to_owned(), variable, copy);
             let (count, last_bit) = self.repairs.entry(key).or_default();

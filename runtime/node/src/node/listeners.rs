@@ -11,6 +11,7 @@ use pasc_core::logbook::Logbook;
 use pasc_core::processes::Processes;
 use pasc_core::system::Level;
 use pasc_host::guard::{Damaged, Guarded};
+use pasc_host::log_marks::LISTENING;
 use std::net::SocketAddr;
 use std::ops::Range;
 use std::sync::Arc;
@@ -84,7 +85,7 @@ impl Listeners {
             let address = listener.socket.local_addr();
             let address = address.map_or_else(|_| "?".to_owned(), |address| address.to_string());
             let text = match *listener.purpose.unchecked() {
-                Purpose::Guests => format!("listening on {address}"),
+                Purpose::Guests => format!("{LISTENING}{address}"),
                 Purpose::Clients { process, .. } => {
                     let tls = listener.tls.as_ref().map_or("", |_| " with TLS");
                     format!(

@@ -17,6 +17,7 @@ use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
+use pasc_host::log_marks::{DIVERGED, RESTARTING};
 use pasc_traces::random::Random;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
@@ -182,7 +183,7 @@ impl<'r> Trial<'r> {
             .cluster
             .messages()
             .into_iter()
-            .filter(|it| it.contains("restarting after") || it.contains("diverged"))
+            .filter(|line| line.contains(RESTARTING) || line.contains(DIVERGED))
         {
             match line.starts_with(NAMES[0]) {
                 true => self.client.note(Outcome::Recovered, line),
