@@ -6,7 +6,7 @@ use super::status::aligned;
 use crate::load::cluster;
 use clap::{Args, Subcommand, value_parser};
 use pasc_cluster::Plan;
-use pasc_cluster::orders::{Asking, Order, PAUSE, PROBE, knows_runs};
+use pasc_cluster::orders::{Asking, Order, PAUSE, PROBE, Protocol};
 use pasc_cluster::remote::{Session, from_json};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
@@ -188,17 +188,17 @@ fn give(plan: &Plan, order: &Order, wait: Span) -> Result<(), Failed> {
     let asking = order.begin(plan, 0, wait)?;
     std::thread::sleep(Duration::from_micros(order.delay()));
     let run = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
-    let message = |answer: &[u8]| order.message(knows_runs(answer).then_some(run));
+    let message = |protocol| order.message_in(protocol, run);
     repeat(plan, asking, PROBE, &message)
 }
 
 /// Sends the probe and the message to the processes in turn, until the outcome is known. The time of `asking` begins at 0.
-/// The message can depend on the answer to the probe.
+/// The message depends on the protocol that the answer to the probe shows.
 pub(super) fn repeat(
     plan: &Plan,
     mut asking: Asking,
     probe: &str,
-    message: &dyn Fn(&[u8]) -> String,
+    message: &dyn Fn(Protocol) -> String,
 ) -> Result<(), Failed> {
     let began = Instant::now();
     let now = || began.elapsed().as_micros() as u64;
@@ -206,15 +206,19 @@ pub(super) fn repeat(
     let mut causes = BTreeMap::<&str, io::Error>::new();
     let mut may_have_acted = false;
     loop {
-        let process = asking.next(now()).map_err(|mut failed| {
-            if !may_have_acted {
-                failed.text = "no member answers, so nothing was changed".to_owned();
-            }
-            failed.text += &describe(&causes);
-            failed
-        })?;
+        let process = asking
+            .next(now())
+            .map_err(|mut failed| {
+                if !may_have_acted {
+                    failed.text = "no member answers, so nothing was changed".to_owned();
+                }
+                failed.text += &describe(&causes);
+                failed
+            })?
+            .clone();
         let node = plan.members.nodes[process.node].as_str();
-        let answer = match ask(plan, process, probe, message, &mut may_have_acted)? {
+        let choose = |answer: &[u8]| asking.protocol(answer).map(message);
+        let answer = match ask(plan, &process, probe, &choose, &mut may_have_acted)? {
             Ok(answer) => {
                 causes.remove(node);
                 Some(answer)
@@ -250,7 +254,7 @@ fn ask(
     plan: &Plan,
     process: &Member,
     probe: &str,
-    message: &dyn Fn(&[u8]) -> String,
+    message: &dyn Fn(&[u8]) -> Option<String>,
     was_sent: &mut bool,
 ) -> Result<io::Result<Vec<u8>>, Failed> {
     let program = &plan.programs[process.kind];
@@ -267,7 +271,11 @@ fn ask(
         .and_then(|mut session| Ok((exchange(&mut session, &probe)?, session)));
     match probed {
         Ok((answer, mut session)) => {
-            let frame = encode(&message(&answer))?;
+            let Some(message) = message(&answer) else {
+                let cause = "its answer is unknown to this release of pasc";
+                return Ok(Err(io::Error::other(cause)));
+            };
+            let frame = encode(&message)?;
             *was_sent = true;
             Ok(exchange(&mut session, &frame))
         }

@@ -5,7 +5,7 @@ use super::serve::{FILE, Replacement, ServeArgs, is_in_use, warn};
 use crate::load::cluster;
 use clap::{Args, Command, FromArgMatches, Subcommand};
 use pasc_cluster::Plan;
-use pasc_cluster::orders::Asking;
+use pasc_cluster::orders::{Asking, CONFIRMATION_PROBE, confirmation};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_host::Span;
@@ -132,15 +132,15 @@ fn confirm(args: &ConfirmArgs) -> Result<(), Failed> {
         .ok_or_else(|| plan.error("it has no ZooKeeper server"))?;
     // Without this, a missing certificate would look like a server that is down.
     plan.endpoint(node)?;
-    let [probe, message] = [&[][..], &args.ids]
-        .map(|ids| serde_json::json!({"type": "ConfirmVoters", "body": {"ids": ids}}).to_string());
     let asking = Asking::new(
+        &plan.programs[server.kind],
         vec![server.clone()],
         0,
         args.wait,
         "the server does not answer",
     );
-    super::members::repeat(&plan, asking, &probe, &|_| message.clone())?;
+    let message = |protocol| confirmation(protocol, &args.ids);
+    super::members::repeat(&plan, asking, CONFIRMATION_PROBE, &message)?;
     pasc_console::report::say(
         "the ensemble has these participants now; the other servers can be stopped",
     );

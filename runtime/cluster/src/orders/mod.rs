@@ -2,13 +2,19 @@
 //!
 //! Nothing here waits or opens a connection, so the simulator gives the same orders. Times are in microseconds.
 
+mod answer;
+mod released;
+
+pub use answer::Protocol;
+
 use crate::Plan;
+use answer::Status;
 use pasc_console::exit::{Code, Failed};
 use pasc_host::Span;
 use pasc_host::members::Member;
 use pasc_service::addresses::gateway_of;
 use pasc_service::is_replicated;
-use pasc_vm::frame::Frame;
+use pasc_vm::Program;
 use serde_json::json;
 
 /// The time between two questions.
@@ -18,21 +24,21 @@ const READING_LIFETIME: u64 = 3_000_000;
 /// A process that has not answered is skipped for this many times as long as it took.
 /// The others report a refusal only briefly, so they must be asked often.
 const BACKOFF: u64 = 5;
-/// How the answers begin that are worth another attempt.
-const PENDING: &str = "waiting";
-/// Gateways of all releases answer this and change nothing, because no member has the number 0.
+/// Gateways of all releases answer this and change nothing, because no member has the number 0. The answer shows their [`Protocol`].
 pub const PROBE: &str = r#"{"type": "Leave", "body": {"member": 0}}"#;
+/// The same for ZooKeeper servers.
+pub const CONFIRMATION_PROBE: &str = r#"{"type": "ConfirmVoters", "body": {"ids": []}}"#;
 
-/// What earlier releases answer to it.
-const RELEASED_ANSWER: &str = "members have the numbers 1 to 9";
-
-/// Whether the gateway that has given this answer to [`PROBE`] tells the runs of a command apart.
-pub fn knows_runs(answer: &[u8]) -> bool {
-    text_of(answer) != Some(RELEASED_ANSWER)
+/// The message of `pasc zookeeper confirm`, as JSON.
+pub fn confirmation(protocol: Protocol, ids: &[u32]) -> String {
+    match protocol {
+        Protocol::Typed => to_json("ConfirmParticipants", &json!({"ids": ids})),
+        Protocol::Texts | Protocol::TextsWithRuns => released::confirmation(ids),
+    }
 }
 
-fn text_of(answer: &[u8]) -> Option<&str> {
-    str::from_utf8(Frame::parse(answer).ok()?.body.get(4..)?).ok()
+fn to_json(name: &str, body: &serde_json::Value) -> String {
+    json!({"type": name, "body": body}).to_string()
 }
 
 #[derive(Clone, PartialEq, Eq)]
@@ -43,23 +49,28 @@ pub enum Order {
 }
 
 impl Order {
-    /// The message for a gateway, as JSON. `run` tells this run of the command from earlier ones, if the gateway [`knows_runs`].
+    /// The message for a gateway of this release, as JSON. `run` tells this run of the command from earlier ones.
     pub fn message(&self, run: Option<u64>) -> String {
-        let (name, body) = match (self, run) {
-            (Order::Add { number, address }, None) => {
-                ("Join", json!({"member": number, "place": address}))
-            }
-            (Order::Add { number, address }, Some(run)) => (
-                "JoinInRun",
-                json!({"member": number, "place": address, "order": run}),
+        let order = run.unwrap_or(0);
+        match self {
+            Order::Add { number, address } => to_json(
+                "AddMember",
+                &json!({"member": number, "place": address, "order": order}),
             ),
-            (Order::Remove { number }, None) => ("Leave", json!({"member": number})),
-            (Order::Remove { number }, Some(run)) => {
-                ("LeaveInRun", json!({"member": number, "order": run}))
+            Order::Remove { number } => {
+                to_json("RemoveMember", &json!({"member": number, "order": order}))
             }
-            (Order::ResetTime, _) => ("ResetTime", json!({})),
-        };
-        json!({"type": name, "body": body}).to_string()
+            Order::ResetTime => to_json("CorrectTime", &json!({})),
+        }
+    }
+
+    /// The message for a gateway of any release.
+    pub fn message_in(&self, protocol: Protocol, run: u64) -> String {
+        match protocol {
+            Protocol::Typed => self.message(Some(run)),
+            Protocol::TextsWithRuns => released::message(self, Some(run)),
+            Protocol::Texts => released::message(self, None),
+        }
     }
 
     /// How long to wait before the first question.
@@ -92,15 +103,18 @@ impl Order {
                 .find(|it| it.address == gateway_of(&replica.address))
         };
         let gateways = Vec::from_iter(all.iter().filter(is_asked).filter_map(gateway).cloned());
-        match gateways.is_empty() {
-            true => Err(plan.error(none)),
-            false => Ok(Asking::new(gateways, now, wait, silence)),
-        }
+        let Some(first) = gateways.first() else {
+            return Err(plan.error(none));
+        };
+        let program = &plan.programs[first.kind];
+        Ok(Asking::new(program, gateways, now, wait, silence))
     }
 }
 
-/// Asks processes in turn, until one answers `ok` or refuses.
+/// Asks processes in turn, until one has carried out the order or refuses it.
 pub struct Asking {
+    /// That of the processes. It declares their answers.
+    program: Box<Program>,
     /// Each with the time until which it is skipped.
     processes: Vec<(Member, u64)>,
     turn: usize,
@@ -112,9 +126,17 @@ pub struct Asking {
 }
 
 impl Asking {
-    /// There must be at least one process. `silence` describes the lack of any answer.
-    pub fn new(processes: Vec<Member>, now: u64, wait: Span, silence: &str) -> Asking {
+    /// The processes run `program`. `silence` describes the lack of any answer.
+    pub fn new(
+        program: &Program,
+        processes: Vec<Member>,
+        now: u64,
+        wait: Span,
+        silence: &str,
+    ) -> Asking {
+        debug_assert!(!processes.is_empty(), "there is no process to ask");
         Asking {
+            program: Box::new(program.clone()),
             turn: processes.len() - 1,
             processes: processes.into_iter().map(|it| (it, now)).collect(),
             asked: now,
@@ -140,12 +162,17 @@ impl Asking {
         Ok(&self.processes[self.turn].0)
     }
 
+    /// The protocol of a process that has given this answer to a probe, if the answer is known.
+    pub fn protocol(&self, answer: &[u8]) -> Option<Protocol> {
+        answer::protocol(&self.program, answer)
+    }
+
     /// Takes the frame that the process has answered with, if any. Returns whether the order has been carried out.
     pub fn take_answer(&mut self, answer: Option<&[u8]>, now: u64) -> Result<bool, Failed> {
-        match answer.and_then(text_of) {
-            Some("ok") => return Ok(true),
-            Some(text) if text.starts_with(PENDING) => self.obstacle = text.to_owned(),
-            Some(refusal) => return Err(Failed::usage(refusal)),
+        match answer.and_then(|frame| answer::status(&self.program, frame)) {
+            Some(Status::Done) => return Ok(true),
+            Some(Status::Pending(obstacle)) => self.obstacle = obstacle,
+            Some(Status::Refused(reason)) => return Err(Failed::usage(reason)),
             None => self.processes[self.turn].1 = now + (now - self.asked + PAUSE) * BACKOFF,
         }
         Ok(false)
