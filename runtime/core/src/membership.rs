@@ -97,6 +97,10 @@ impl Membership {
         system: &Arc<dyn System>,
         log: &Logbook,
     ) -> Membership {
+        debug_assert!(
+            settings.peers.iter().all(|peer| peer.name != settings.node),
+            "a node that is its own peer would count twice towards a majority"
+        );
         let peers = settings
             .peers
             .iter()
@@ -259,6 +263,10 @@ impl Membership {
         let Some(nodes) = self.winning_rivals.clone() else {
             return Ok(None);
         };
+        debug_assert!(
+            self.report.is_some(),
+            "a node has rivals before it knows its members"
+        );
         self.change(|identity| identity.is_disputed = true)?;
         // Stop only once that flag is on disk. It makes the node listen for the rivals before it serves again.
         if self.notes.as_ref().is_some_and(|it| !it.is_idle()) {
@@ -419,6 +427,13 @@ impl Membership {
             let do_all_agree =
                 founders == voters && (!self.is_provisional()? || self.voters.iter().all(is_ready));
             if (do_all_agree || has_waited) && !self.must_wait()? {
+                debug_assert!(
+                    self.claimant.is_none()
+                        || !self
+                            .is_provisional()
+                            .is_ok_and(|is_provisional| is_provisional),
+                    "an empty node founds a cluster although another one claims it"
+                );
                 identity.settle();
             }
         }
@@ -436,6 +451,14 @@ impl Membership {
         if *identity == before {
             return Ok(false);
         }
+        debug_assert!(
+            identity.node == before.node && identity.cluster == before.cluster,
+            "the names in an identity never change"
+        );
+        debug_assert!(
+            before.id().is_none() || identity.id().is_some() || self.report.is_none(),
+            "only the first report may drop a settled identity"
+        );
         self.must_announce_backup |= identity.is_continued() && !before.is_continued();
         if let Some(notes) = &self.notes {
             notes.save(IDENTITY, identity);

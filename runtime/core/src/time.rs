@@ -44,6 +44,14 @@ impl Clock {
     ) -> Clock {
         let reading = reading(&**system);
         let now = resume(anchor, &reading, saved, follows_wall);
+        debug_assert!(
+            now >= saved,
+            "elapsed time resumes before the last saved input"
+        );
+        debug_assert!(
+            !follows_wall || now >= reading.wall,
+            "elapsed time resumes behind the wall clock that it follows"
+        );
         let setting = Setting {
             origin: now.wrapping_sub(reading.uptime),
             offset: reading.wall.wrapping_sub(now).cast_signed(),

@@ -144,6 +144,10 @@ impl Schedule {
                     failures.end_round(time);
                 }
             }
+            debug_assert!(
+                failures.retried <= failures.last,
+                "a round has retried a timer that has not failed"
+            );
             self.failures.insert(timer, failures);
         }
         Ok((before.as_ref() != self.failures.get(&timer)).then(|| self.encoded_failures()))

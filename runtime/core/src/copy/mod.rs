@@ -140,6 +140,10 @@ impl Copies {
         from: Result<Source, CopyFailure>,
         clock: &Clock,
     ) -> Result<(), Damaged> {
+        debug_assert!(
+            !self.is_fetching(process),
+            "the process is already fetching a copy"
+        );
         let (slot, source) = (&mut self.slots[process], request.source.clone());
         let (now, wall_offset) = (clock.now(), clock.offset()?);
         clock.confirm(now)?;

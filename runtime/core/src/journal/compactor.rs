@@ -158,6 +158,11 @@ impl Compactor {
 
     /// Resets the counters when a merge or repair covers all files before this one.
     pub(super) fn restart_at(&mut self, file: u64) {
+        debug_assert!(self.job.is_none(), "a merge is still running");
+        debug_assert!(
+            file >= self.oldest,
+            "the snapshots already cover later files"
+        );
         (self.oldest, self.length, self.space.log) = (file, 0, 0);
         (self.peak_bytes, self.shrunk_since) = (self.state_bytes, None);
     }

@@ -307,6 +307,15 @@ impl Journal {
         snapshots: Option<Snapshots>,
         state_bytes: u64,
     ) -> Result<(), Damaged> {
+        debug_assert!(!self.is_syncing(), "a batch is already being synced");
+        debug_assert!(
+            !self.needs_snapshots,
+            "a state has changed without a record, but the batch brings no snapshots"
+        );
+        debug_assert!(
+            self.next_repair.is_none(),
+            "a batch overtakes the repair of damaged files"
+        );
         let mut batch = replace(&mut self.batch, take(&mut self.spare));
         if now.saturating_sub(self.sync_started) > QUIET_BYTE * batch.length() as u64
             && batch.length() < MAX_SQUASHED_BYTES
@@ -343,6 +352,10 @@ impl Journal {
 
     /// Has the next commit replace the files with snapshots from memory.
     pub(crate) fn require_snapshots(&mut self) {
+        debug_assert!(
+            self.cuts.is_empty(),
+            "a backup has been promised the files that snapshots would replace"
+        );
         self.needs_snapshots = true;
     }
 
@@ -385,10 +398,18 @@ impl Journal {
         let Some(written) = written else {
             return Ok(Vec::new());
         };
+        debug_assert!(
+            self.is_syncing(),
+            "a receipt has come, but no batch is being synced"
+        );
         let receipt = written.map_err(Failed::Disk)?;
         if Some(receipt.checksum) != self.syncing.take() {
             return Err(Failed::Disk(Damaged("the receipt for a batch").into()));
         }
+        debug_assert!(
+            receipt.spare.is_empty(),
+            "the next batch would repeat old records"
+        );
         self.spare = receipt.spare;
         self.syncs += 1;
         let mut outputs = self.group.finish_sync();
@@ -430,8 +451,16 @@ impl Journal {
         }
     }
 
-    /// Notes on the disk that the log ends here, and returns whether that is done. No sync may be running.
+    /// Notes on the disk that the log ends here, and returns whether that is done.
     pub(crate) fn stop(&self) -> bool {
+        debug_assert!(
+            !self.is_syncing(),
+            "the log ends while a batch is being synced"
+        );
+        debug_assert!(
+            self.awaited == 0,
+            "the log ends before records that outputs wait for"
+        );
         (self.disk.as_ref()).is_none_or(|disk| disk.writer.stop() && disk.notes.is_idle())
     }
 

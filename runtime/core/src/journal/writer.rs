@@ -133,16 +133,21 @@ impl Writer {
         })
     }
 
-    /// Hands a batch over. There must be none under way.
+    /// Hands a batch over.
     pub(super) fn commit(&self, order: Order) {
+        debug_assert!(!self.has_order(), "a batch is already being written");
         self.shared.has_order.store(true, Ordering::Relaxed);
         // If the job is gone, `written` says so.
         let _ = self.orders.send(Some(order));
         (self.bell)();
     }
 
-    /// Asks the job to note on the disk that no batch follows, and returns whether it has ended. There must be none under way.
+    /// Asks the job to note on the disk that no batch follows, and returns whether it has ended.
     pub(super) fn stop(&self) -> bool {
+        debug_assert!(
+            !self.has_order(),
+            "the job is stopped while it writes a batch"
+        );
         (self.orders.send(None).map(|()| (self.bell)())).is_err()
     }
 
@@ -303,11 +308,19 @@ impl Worker {
 
     fn rotate(&mut self) -> io::Result<u64> {
         let file = self.store.rotate(self.store.connections())?;
+        debug_assert!(
+            file > self.listed,
+            "the manifest already has the new file of the log"
+        );
         self.follow_store().map(|()| file)
     }
 
     /// A new file of the log goes into the manifest before anything in it is acknowledged.
     fn follow_store(&mut self) -> io::Result<()> {
+        debug_assert!(
+            self.store.file() >= self.listed,
+            "the log has gone back to an earlier file"
+        );
         if std::mem::replace(&mut self.listed, self.store.file()) != self.listed {
             let mut change = Change::new(&self.shared.needs.volume);
             change.add_log(self.listed);

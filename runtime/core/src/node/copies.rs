@@ -106,6 +106,10 @@ impl Core {
         mut copy: Instance,
         how: Occurrence,
     ) -> Result<(), Halt> {
+        debug_assert!(
+            !self.copies.is_fetching(process),
+            "another copy would replace this one"
+        );
         for client in driver.clients_of(process) {
             self.hang_up(driver, client)?;
         }
@@ -191,6 +195,10 @@ impl Core {
     }
 
     fn grant(&mut self, inquiry: Inquiry, process: usize) -> Result<(), Halt> {
+        debug_assert!(
+            !self.journal.is_busy(),
+            "the state could change before the files are cut"
+        );
         let Some(adopter) = self.journal.adopter() else {
             return Ok(());
         };

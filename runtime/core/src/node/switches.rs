@@ -102,6 +102,15 @@ impl Core {
     }
 
     fn prepare_switch(&mut self, driver: &mut impl Driver, process: usize) -> Result<(), Halt> {
+        debug_assert!(
+            self.processes[process].hosted().is_replica(),
+            "only a replica switches versions"
+        );
+        debug_assert!(
+            self.stage(process)
+                .is_some_and(|stage| matches!(stage, Stage::Unprepared)),
+            "no switch waits to be prepared"
+        );
         if self.copies.is_fetching(process) {
             return Ok(());
         }
@@ -142,6 +151,10 @@ impl Core {
         self.switches.clear();
     }
 
+    fn stage(&self, process: usize) -> Option<&Stage> {
+        self.switches.get(&process).map(|switch| &switch.stage)
+    }
+
     /// Returns the previous stage.
     fn set_stage(&mut self, process: usize, stage: Stage) -> Option<Stage> {
         Some(std::mem::replace(
@@ -161,6 +174,10 @@ impl Core {
                 Ok(Some(result)) => result,
                 Err(_) => Err(SwitchProblem::JobFailed),
             };
+            debug_assert!(
+                !matches!(result, Ok(0)),
+                "the gateway takes the digest 0 to mean that there is none"
+            );
             *digest = result.clone().ok();
             results.push((*process, result));
         }
@@ -171,6 +188,10 @@ impl Core {
 
     /// A change in place takes effect at once. A rebuilt state arrives later, in the same way as a copy.
     fn commit_switch(&mut self, driver: &mut impl Driver, process: usize) -> Result<(), Halt> {
+        debug_assert!(
+            self.stage(process).and_then(Stage::digest).is_some(),
+            "a switch is committed before its new state is ready"
+        );
         for line in switch::story(self.processes.machine(process))? {
             let address = self.processes[process].address();
             self.log
@@ -201,6 +222,7 @@ impl Core {
         process: usize,
         records: &[u8],
     ) -> Result<(), Halt> {
+        debug_assert!(self.stage(process).is_some(), "no switch is under way");
         self.save_records(driver, process, records)?;
         driver.note(process, Occurrence::Switched);
         self.end_switch(driver, process)

@@ -156,6 +156,10 @@ impl Change {
         connections: Vec<(usize, u64)>,
         run: Option<Run>,
     ) -> io::Result<Beginning> {
+        debug_assert!(
+            self.first_log.is_none(),
+            "the change already says where the log begins"
+        );
         let files = self.volume.files.clone();
         let mut newest = log.newest();
         if log.segments.is_empty() {
@@ -193,11 +197,19 @@ impl Change {
 
     /// Adds a file with which the running log has gone on.
     pub(crate) fn add_log(&mut self, file: u64) {
+        debug_assert!(
+            !self.begins_log(),
+            "a change that begins a log lists all files itself"
+        );
         self.listed.insert(log::name(file));
     }
 
     /// Drops the files of the log before this one, which the snapshots must cover. The last of them may be kept for reuse.
     pub(crate) fn drop_log_before(&mut self, file: u64, keeps_spare: bool) {
+        debug_assert!(
+            self.first_log.is_none(),
+            "the change already says where the log begins"
+        );
         (self.first_log, self.keeps_spare) = (Some(file), keeps_spare);
     }
 
@@ -210,6 +222,10 @@ impl Change {
 
     /// The checksum of the state in a staged snapshot that has been verified.
     pub(crate) fn state_checksum(&self, address: &str) -> io::Result<u32> {
+        debug_assert!(
+            self.unverified.is_empty(),
+            "a snapshot has not been verified"
+        );
         let (file, mut checksum) = (self.snapshot(address)?, [0; 4]);
         // Only the CRC of the file follows it.
         file.read_exact_at(&mut checksum, file.metadata()?.length.saturating_sub(8))?;
@@ -220,6 +236,7 @@ impl Change {
     pub(crate) fn withdraw(&mut self, address: &str) -> io::Result<()> {
         let name = snapshot_name(address);
         let staged = staged_name(self.tag, &name);
+        debug_assert!(self.staged.contains(&name), "`{name}` has not been staged");
         self.volume.files.remove(&staged)?;
         self.unverified.retain(|(other, _)| *other != staged);
         self.staged.remove(&name);
@@ -260,6 +277,10 @@ impl Change {
             let view = View::of(&volume.files, manifest.get()?.clone())?;
             check_snapshots_reach(&view, manifest.get()?.first_log).map_err(into_io)?;
         }
+        debug_assert!(
+            self.unverified.is_empty(),
+            "a snapshot would be committed before it is verified"
+        );
         self.staged.clear();
         volume.switch(state, manifest, self.keeps_spare)
     }
@@ -285,6 +306,10 @@ impl Change {
             first_log: self.first_log.unwrap_or(old.first_log),
             ..Manifest::default()
         };
+        debug_assert!(
+            self.begins_log() || new.first_log >= old.first_log,
+            "the manifest would need files of the log that it has dropped"
+        );
         new.files = old
             .files
             .clone()

@@ -102,7 +102,8 @@ impl Room {
     }
 
     pub(super) fn end_change(&self) {
-        self.changes.fetch_sub(1, SeqCst);
+        let running = self.changes.fetch_sub(1, SeqCst);
+        debug_assert!(running > 0, "a change ends that has not begun");
     }
 
     fn length(&self, name: &str) -> io::Result<u64> {

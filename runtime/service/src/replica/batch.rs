@@ -67,6 +67,10 @@ fn plain_result<'r>(ran: &'r Ran, caller: &[u8]) -> Option<PascResult<'r>> {
 impl Turn<'_> {
     /// Acts on `PascRunCalls`.
     pub(super) fn run_calls(&mut self, request: &Frame) -> Result<(), Error> {
+        debug_assert!(
+            self.settings().rules().runs_batches,
+            "this revision runs calls one by one"
+        );
         let batch: PascRunCalls = decode(request)?;
         self.renew_budget(Work::Calls);
         if needs_check(&batch) {
@@ -98,6 +102,10 @@ impl Turn<'_> {
         entry: &PascEntry,
         summary: &mut Summary,
     ) -> Result<(), Error> {
+        debug_assert!(
+            !self.is_spent(Work::Calls),
+            "a call runs although its batch has used up the fuel"
+        );
         let input = self
             .settings()
             .frame(entry.fingerprint, entry.caller, entry.body);

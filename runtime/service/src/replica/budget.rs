@@ -78,6 +78,7 @@ impl Turn<'_> {
 
     /// Gives calls back to the gateway. `costly` is the fingerprint of the call that has used up the fuel.
     pub(super) fn defer(&mut self, costly: u64, entries: &[u8]) -> Result<(), Error> {
+        debug_assert!(!entries.is_empty(), "there is no call to give back");
         self.send_to_gateway(&PascDeferred {
             is_write: self.commits,
             costly,
@@ -95,6 +96,10 @@ impl Turn<'_> {
 
     /// The first full receiver that the handler for this input would send to.
     pub(super) fn full_receiver(&mut self, input: &[u8]) -> Result<Option<String>, Error> {
+        debug_assert!(
+            !self.commits || self.full_receivers.is_some(),
+            "the full receivers have not been read since the module ran"
+        );
         if self.full_receivers.as_ref().is_none_or(Vec::is_empty) {
             return Ok(None);
         }

@@ -66,6 +66,14 @@ impl Turn<'_> {
         input: &[u8],
         call: Option<u64>,
     ) -> Result<Ran, Error> {
+        debug_assert!(
+            call.is_none() || matches!(work, Work::Calls),
+            "a call is charged to another budget"
+        );
+        debug_assert!(
+            !(self.commits && self.is_overdue),
+            "a slot would skip a handler because of a timer"
+        );
         self.read_full_receivers()?;
         self.pass.set_limits(&self.host.settings.limits)?;
         let (mut ran, mut ended) = (Ran::default(), Ended::WouldChange);
@@ -102,6 +110,14 @@ impl Turn<'_> {
             Ended::Refused if Frame::parse(input).is_ok() => (Outcome::Refused as u64, Vec::new()),
             Ended::Refused => return Err(DAMAGED.into()),
         };
+        debug_assert!(
+            self.commits || !ran.has_changed,
+            "a read has changed the state"
+        );
+        debug_assert!(
+            !self.commits || ran.outcome != NEEDS_LOG,
+            "a call from the log is sent back to the log"
+        );
         Ok(ran)
     }
 
@@ -114,6 +130,14 @@ impl Turn<'_> {
         attempt: Setting,
         ticket: &[u8],
     ) -> Result<(), Error> {
+        debug_assert!(
+            ticket.is_empty() || attempt == Setting::NONE,
+            "an input is both a call and a timer"
+        );
+        debug_assert!(
+            ran.failure.is_some() == (ran.outcome == Outcome::Failed as u64),
+            "the failure of a handler and its outcome disagree"
+        );
         for outcome in [ran.outcome, NEEDS_LOG] {
             let report = PascRan {
                 ticket,

@@ -289,6 +289,10 @@ impl Replica {
         results: &mut Batch,
         work: impl Fn(&mut Turn) -> Result<T, Error>,
     ) -> Result<T, Error> {
+        debug_assert!(
+            results.records.is_empty() && results.frames.is_empty(),
+            "the second pass would have to account for an earlier turn's results"
+        );
         let is_hardened = machine.is_hardened();
         let mut run_pass = |side: usize| {
             let (host, transcript) = (&mut self.hosts[side], &mut self.transcript);

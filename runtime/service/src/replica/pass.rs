@@ -104,6 +104,10 @@ impl<'p> Pass<'p> {
         transcript: &'p mut Transcript,
         results: &'p mut Batch,
     ) -> Result<(Pass<'p>, u64), Error> {
+        debug_assert!(
+            side == 0 || machine.is_hardened(),
+            "a machine with one lane gets no second pass"
+        );
         transcript.needs_second_pass = machine.is_hardened();
         let mut pass = Pass {
             is_checked: machine.is_hardened(),
@@ -140,6 +144,10 @@ impl<'p> Pass<'p> {
 
     pub(super) fn side(&self) -> usize {
         self.side
+    }
+
+    pub(super) fn limits(&self) -> &Limits {
+        &self.limits
     }
 
     pub(super) fn program(&self) -> &Program {

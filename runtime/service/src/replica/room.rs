@@ -85,6 +85,10 @@ impl Turn<'_> {
 
     /// Acts on `PascScreen`.
     pub(super) fn screen(&mut self, request: &PascScreen) -> Result<(), Error> {
+        debug_assert!(
+            !self.commits,
+            "screening differs between members, so it must not change the state"
+        );
         let allowance = self.host.allowance;
         let (mut entries, mut fits, mut added) = (request.entries, Vec::new(), 0);
         if request.number == 0 {

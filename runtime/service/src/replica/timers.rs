@@ -147,6 +147,13 @@ impl Turn<'_> {
     }
 
     fn fire(&mut self, attempt: Setting, order: &[u8]) -> Result<(), Error> {
+        debug_assert!(self.commits, "a timer fires outside the log");
+        debug_assert!(attempt.deadline <= self.time, "a timer fires early");
+        debug_assert!(
+            matches!(self.host.timers, TimerQueue::Current(_))
+                == self.settings().rules().retries_timers_in_rounds,
+            "the schedule belongs to another revision"
+        );
         let failed = failed_attempt(&self.run_and_report(Work::Timers, order, attempt, &[])?);
         match &mut self.host.timers {
             TimerQueue::Released(schedule) if failed.is_none() => schedule.complete(order),
@@ -162,6 +169,7 @@ impl Turn<'_> {
 
     /// Acts on `PascShift`.
     pub(super) fn shift(&mut self, request: &PascShift) -> Result<(), Error> {
+        debug_assert!(self.commits, "the time is shifted outside the log");
         let by = request.by.cast_signed();
         let last_time = |turn: &mut Turn| turn.pass.read(&"time", |it, _| Ok(it.last_input().1));
         let before = last_time(self)?;

@@ -69,6 +69,10 @@ impl<'t> Turn<'t> {
 
     /// Gives the module an input, and does all that it asks for.
     pub(super) fn run(&mut self, input: &[u8]) -> Result<(), Error> {
+        debug_assert!(
+            self.pending.is_empty(),
+            "the module gets an input before its earlier requests are done"
+        );
         self.run_module(input)?;
         while let Some(output) = self.pending.pop() {
             self.act_on(&Frame::parse(&output).map_err(|_| DAMAGED)?)?;
@@ -100,6 +104,10 @@ impl<'t> Turn<'t> {
 
     /// Runs a handler of the module, and queues its outputs. Returns false if it would change the state in a turn that commits nothing.
     pub(super) fn run_module(&mut self, input: &[u8]) -> Result<bool, Error> {
+        debug_assert!(
+            *self.pass.limits() == self.settings().unlimited,
+            "the module would run under the program's limits"
+        );
         self.full_receivers = None;
         match self.step(input)? {
             // Going on would skip a part of the slot.

@@ -128,6 +128,10 @@ fn outcome(
     version: &[u8],
     problem: &str,
 ) -> Result<Notice, Error> {
+    debug_assert!(
+        version.is_empty() || problem.is_empty(),
+        "a switch is both committed and aborted"
+    );
     Ok(notice(&PascActivate {
         id,
         version,
@@ -278,6 +282,10 @@ impl InPlace {
 impl Rebuild {
     /// Builds the new machine. Like a copy, it gets an epoch that is ahead of all redo records of the old one.
     pub fn run(mut self, mode: ModeName) -> Result<Machine, Error> {
+        debug_assert!(
+            self.old.is_some() || self.checks_old_with.is_none(),
+            "the first version has no old state to check"
+        );
         let mut machine = match self.old.take() {
             Some(old) => self.convert(mode, old)?,
             // The members do not compare the first version's state by a vote, so each builds it twice.

@@ -69,6 +69,10 @@ impl PendingSwitch {
             .err()
             .map(ToString::to_string)
             .unwrap_or_default();
+        debug_assert!(
+            result.is_ok() || !problem.is_empty(),
+            "the gateway would not notice a problem without a text"
+        );
         let report = PascSwitchReport {
             slot: self.slot,
             version: self.version,
