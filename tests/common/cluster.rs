@@ -1,8 +1,8 @@
 //! Real nodes of one cluster, with a folder and ports that no other test uses.
 
 use super::{
-    PATIENCE, Ran, Running, command, connect, file, folder, free_ports, http, readiness, text,
-    until,
+    PATIENCE, Ran, Running, await_caught_up, command, connect, file, folder, free_ports, http,
+    page, text, until,
 };
 use std::io::{BufRead, BufReader, Write};
 use std::net::TcpStream;
@@ -167,21 +167,22 @@ impl Cluster {
         }
     }
 
-    /// Waits until all launched nodes are ready.
-    pub(crate) fn await_ready(&self) {
-        let running = (1..).zip(&self.nodes).filter(|it| it.1.is_some());
-        running.for_each(|(node, _)| self.await_answer(node, "HTTP/1.1 200"));
+    /// Calls [`await_caught_up`] for the launched nodes.
+    #[track_caller]
+    pub(crate) fn await_caught_up(&self) {
+        let nodes = (self.port..).zip(&self.nodes);
+        await_caught_up(nodes.filter_map(|(port, node)| node.is_some().then_some(port)));
     }
 
     /// Waits until a node's answer to `GET /ready` has this text.
     pub(crate) fn await_answer(&self, node: u16, text: &str) {
         let (began, port) = (Instant::now(), self.port + node - 1);
-        while !readiness(port).contains(text) {
-            assert!(
-                began.elapsed() < PATIENCE,
-                "node {node}: {}",
-                readiness(port)
-            );
+        loop {
+            let answer = page(port, "/ready");
+            if answer.contains(text) {
+                return;
+            }
+            assert!(began.elapsed() < PATIENCE, "node {node}: {answer}");
             std::thread::sleep(Duration::from_millis(50));
         }
     }

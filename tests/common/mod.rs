@@ -11,12 +11,13 @@
     reason = "a test may fail where it stands"
 )]
 
+mod caught_up;
 mod cluster;
 pub(crate) mod expectations;
 mod running;
 mod sockets;
 
-pub(crate) use {cluster::*, running::*, sockets::*};
+pub(crate) use {caught_up::*, cluster::*, running::*, sockets::*};
 
 use std::io::Write;
 use std::path::{Path, PathBuf};

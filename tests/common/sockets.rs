@@ -57,18 +57,21 @@ pub(crate) fn http(address: &str, request: &str) -> String {
     exchange(connect(address), &request).unwrap()
 }
 
-/// The response to `GET /ready`; empty if nobody listens.
-pub(crate) fn readiness(port: u16) -> String {
+/// The response for a page of a node, such as `/ready`; empty if nobody listens.
+pub(crate) fn page(port: u16, path: &str) -> String {
+    let request = format!("GET {path} HTTP/1.1\r\n\r\n");
     let stream = TcpStream::connect(("127.0.0.1", port));
-    let response = stream.and_then(|stream| exchange(stream, "GET /ready HTTP/1.1\r\n\r\n"));
+    let response = stream.and_then(|stream| exchange(stream, &request));
     response.unwrap_or_default()
 }
 
-/// Moves a new project to ports that no other test uses.
-pub(crate) fn use_free_ports(project: &Path) {
+/// Moves a new project to ports that no other test uses, and returns the first.
+pub(crate) fn use_free_ports(project: &Path) -> u16 {
     let path = project.join("cluster.toml");
     let cluster = std::fs::read_to_string(&path).unwrap();
     let port = cluster.lines().find(|line| line.starts_with("port = "));
-    let free = format!("port = {}", free_ports(3));
+    let first = free_ports(3);
+    let free = format!("port = {first}");
     std::fs::write(path, cluster.replace(port.unwrap(), &free)).unwrap();
+    first
 }

@@ -1,7 +1,8 @@
 //! `pasc serve`, and clusters that use the built-in programs, in directories that hold no sources.
 
 use crate::common::{
-    Running, assert_answer, command, connect, file, folder, free_ports, pasc, text,
+    Running, assert_answer, await_caught_up, command, connect, file, folder, free_ports, pasc,
+    text, until,
 };
 use std::fs;
 use std::path::Path;
@@ -19,18 +20,19 @@ fn refusal(mut server: Running) -> (Option<i32>, String) {
     (server.child.wait().unwrap().code(), line)
 }
 
-fn await_ready(cluster: &Path, nodes: usize) {
-    let start = std::time::Instant::now();
-    loop {
+/// Checks that `pasc status` reaches all nodes through the cluster file that `serve` has written. `port` is as for `serve`.
+fn assert_status_finds(cluster: &Path, port: u16, nodes: u16) {
+    await_caught_up(port + 4..port + 4 + nodes);
+    // A busy machine can cause an election at any time.
+    until("all nodes in the status", || {
         let status = pasc(&["status", &text(cluster), "--json"]);
         let json: serde_json::Value = serde_json::from_str(&status.out).unwrap();
         let all = json.as_array().unwrap().iter();
-        if all.filter(|node| node["ready"] == true).count() == nodes {
-            return assert_eq!(status.err, "");
-        }
-        assert!(start.elapsed() < crate::common::PATIENCE, "{}", status.out);
-        std::thread::sleep(std::time::Duration::from_millis(50));
-    }
+        let ready = all.filter(|node| node["ready"] == true).count();
+        let are_ready = ready == usize::from(nodes);
+        assert!(!are_ready || status.err.is_empty(), "{}", status.err);
+        are_ready
+    });
 }
 
 #[test]
@@ -73,7 +75,7 @@ fn local_nodes_listen_on_consecutive_ports() {
     let (folder, port) = (folder("serve_local"), free_ports(7));
     let server = serve(&folder, port, "zookeeper --nodes 3");
     server.wait_for("3 nodes started");
-    await_ready(&folder.join("zookeeper-data/cluster.toml"), 3);
+    assert_status_finds(&folder.join("zookeeper-data/cluster.toml"), port, 3);
     for port in port..port + 3 {
         assert_answer(
             &mut connect(&format!("127.0.0.1:{port}")),
@@ -98,7 +100,7 @@ fn members_find_each_other() {
         server.wait_for("` listens on ");
         server
     });
-    await_ready(&folder.join("2/cluster.toml"), 3);
+    assert_status_finds(&folder.join("2/cluster.toml"), port, 3);
 }
 
 #[test]
@@ -111,7 +113,7 @@ fn certificates_and_passwords_come_from_files() {
     let mut client = connect(&server.wait_for("` listens on "));
     assert_answer(&mut client, &[b"AUTH hunter2\r\n"], b"+OK\r\n");
     let cluster = folder.join("simplekv-data/cluster.toml");
-    await_ready(&cluster, 1);
+    assert_status_finds(&cluster, port, 1);
     assert!(!fs::read_to_string(cluster).unwrap().contains("hunter2"));
     let mut plain = connect(&format!("127.0.0.1:{}", port + 4));
     assert_answer(

@@ -1,6 +1,6 @@
 //! The replicated store: members that rejoin, clusters without a quorum, and the first start.
 
-use crate::common::{Cluster, readiness};
+use crate::common::{Cluster, page};
 
 const ALL: &[usize] = &[1, 2, 3];
 
@@ -21,10 +21,11 @@ fn count(cluster: &Cluster, number: u32) {
 fn a_member_rejoins_its_cluster_only_when_told_to() {
     let mut cluster = cluster("rejoin");
     cluster.launch(ALL, "");
-    cluster.await_ready();
+    cluster.await_caught_up();
     count(&cluster, 1);
     cluster.back_up("--name n3");
     count(&cluster, 2);
+    cluster.await_caught_up();
     cluster.expect("restore good --name n2 --replace", 2, "n2 is running");
     cluster.lose_disks(&[2]);
     cluster.expect("restore good --name n2", 2, "add `--rejoin`");
@@ -44,7 +45,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
     cluster.expect("backup forced --wait 100ms --force", 0, "may be missing");
     cluster.expect("backup forced --check", 0, "may be missing");
     cluster.launch(&[3], "");
-    cluster.await_ready();
+    cluster.await_caught_up();
     cluster.kill(&[3]);
     count(&cluster, 3);
 }
@@ -54,7 +55,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
 fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
     let mut cluster = cluster("last_disk");
     cluster.launch(ALL, "");
-    cluster.await_ready();
+    cluster.await_caught_up();
     count(&cluster, 1);
     cluster.back_up("--name n2");
     cluster.expect("restore data/n2 --name n1", 2, "n1 is running");
@@ -72,7 +73,7 @@ fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
         cluster.launch(&[number], "--set nodes.bootstrap=true");
         cluster.node(number).wait_for("the cluster's identity is");
     }
-    cluster.await_ready();
+    cluster.await_caught_up();
     count(&cluster, 2);
 }
 
@@ -81,13 +82,14 @@ fn the_last_disk_restores_a_cluster_whose_other_nodes_start_empty() {
 fn a_new_cluster_starts_with_a_majority_but_lost_disks_do_not() {
     let (mut cluster, bootstrap) = (cluster("bootstrap"), "--set nodes.bootstrap=true");
     cluster.launch(&[1, 2], bootstrap);
-    cluster.await_ready();
+    cluster.await_caught_up();
     count(&cluster, 1);
     cluster.launch(&[3], "");
-    cluster.await_ready();
+    cluster.await_caught_up();
     cluster.kill(&[2]);
     count(&cluster, 2);
 
+    cluster.await_caught_up();
     cluster.lose_disks(&[1, 2]);
     cluster.launch(&[1], bootstrap);
     cluster.node(1).wait_for("the cluster's identity is");
@@ -95,5 +97,5 @@ fn a_new_cluster_starts_with_a_majority_but_lost_disks_do_not() {
     cluster
         .node(2)
         .wait_for("only members that kept their disks");
-    assert!(readiness(cluster.port).contains("not voting"));
+    assert!(page(cluster.port, "/ready").contains("not voting"));
 }

@@ -10,15 +10,6 @@ fn cluster(name: &str, count: u16, copies: u32) -> Cluster {
     Cluster::of_builtin(name, "simplekv/cluster", count, Some("store"), &more)
 }
 
-/// A node is ready as soon as another one can answer for it, which may be before it has caught up itself.
-fn await_caught_up(cluster: &Cluster, count: u16) {
-    cluster.await_ready();
-    for node in 1..=count {
-        let serving = format!("pasc_program_serving{{process=\"s{node}\"}} {count}\n");
-        cluster.await_metric(node, &serving);
-    }
-}
-
 fn increment_all(cluster: &Cluster, node: u16, expected: u32) {
     let mut client = connect(&cluster.client_address(node));
     for key in 0..KEYS {
@@ -32,7 +23,7 @@ fn increment_all(cluster: &Cluster, node: u16, expected: u32) {
 fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
     let mut old = cluster("replicas", 3, 3);
     old.launch(&[1, 2, 3], "");
-    await_caught_up(&old, 3);
+    old.await_caught_up();
     old.kill(&[3]);
     increment_all(&old, 1, 1);
     old.expect("backup none --wait 100ms --name n1", 6, "s3");
@@ -48,7 +39,7 @@ fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
         "n2: restored the state of n3",
     );
     new.launch(&[1, 2], "");
-    new.await_ready();
+    new.await_caught_up();
     increment_all(&new, 2, 2);
     increment_all(&new, 1, 3);
 }
@@ -58,7 +49,7 @@ fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
 fn nodes_that_have_only_some_keys_are_all_backed_up() {
     let mut old = cluster("shards", 2, 1);
     old.launch(&[1, 2], "");
-    await_caught_up(&old, 2);
+    old.await_caught_up();
     increment_all(&old, 1, 1);
     old.expect("backup half --name n1", 0, "lacks the data of n2");
     let backup = old.back_up("");
@@ -67,6 +58,6 @@ fn nodes_that_have_only_some_keys_are_all_backed_up() {
     old.lose_disks(&[1, 2]);
     old.expect("restore good", 0, "n2: restored the state of n2");
     old.launch(&[1, 2], "");
-    old.await_ready();
+    old.await_caught_up();
     increment_all(&old, 2, 2);
 }

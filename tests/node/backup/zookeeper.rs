@@ -69,8 +69,9 @@ impl Client {
 fn write_around_backup(cluster: &mut Cluster, source: usize) -> (String, Session) {
     let mut client = Client::connect(cluster, 1, &Session::default()).unwrap();
     if source > 1 {
+        cluster.await_caught_up();
         cluster.kill(&[source]);
-        cluster.await_ready();
+        cluster.await_caught_up();
         client = Client::connect(cluster, 1, &client.session).unwrap();
     }
     (0..20).for_each(|n| assert_eq!(client.create(&format!("/before{n}")), 0));
@@ -97,7 +98,6 @@ fn a_lagging_member_restores_the_others(form: &str) {
     let base = format!("zookeeper/{form}");
     let mut cluster = Cluster::of_builtin(form, &base, 3, Some("server"), "");
     cluster.launch(&[1, 2, 3], "");
-    cluster.await_ready();
     let (_, session) = write_around_backup(&mut cluster, 3);
     cluster.kill(&[3]);
     cluster.lose_disks(&[1, 2]);
@@ -108,7 +108,7 @@ fn a_lagging_member_restores_the_others(form: &str) {
 
     cluster.lose_disks(&[3]);
     cluster.launch(&[3], "");
-    cluster.await_ready();
+    cluster.await_caught_up();
     assert_restored(&cluster, 3, &session);
 }
 

@@ -1,11 +1,10 @@
 //! `std.service`, with the project in `bank/` and the commands of `service.pasc`, in the simulator and on real nodes.
 
 use crate::common::{
-    PATIENCE, Running, command, content, file, folder, pasc, text, use_free_ports,
+    Running, await_caught_up, command, content, file, folder, pasc, text, use_free_ports,
 };
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use std::time::{Duration, Instant};
 
 /// Low limits keep runaway commands short. Frequent checkpoints make nodes copy the state often.
 const SETTINGS: &str = r#"
@@ -152,10 +151,11 @@ record Old { data: OldState }
 on upgrade(old: Old) { data = State { count: old.data.count, memos: old.data.notes } }
 ";
 
-fn counter_project(test: &str) -> PathBuf {
+/// Returns the project's folder, and the ports of its nodes.
+fn counter_project(test: &str) -> (PathBuf, [u16; 3]) {
     let project = new_project(&folder(test), "service");
-    use_free_ports(&project);
-    project
+    let port = use_free_ports(&project);
+    (project, [port, port + 1, port + 2])
 }
 
 /// Starts a node whose messages are too small for a state with several notes.
@@ -196,51 +196,40 @@ print(result, end='')
     String::from_utf8(output.stdout).unwrap()
 }
 
-/// Waits until all nodes are ready, so that none is about to copy the state of another.
-fn wait_until_ready(project: &Path) {
-    let (cluster, began) = (text(&project.join("n1.toml")), Instant::now());
-    let ready_nodes = || {
-        let status = pasc(&["status", &cluster]);
-        status.out.matches(" is ready").count()
-    };
-    while ready_nodes() < 3 {
-        assert!(began.elapsed() < PATIENCE, "a node is not ready");
-        std::thread::sleep(Duration::from_millis(200));
-    }
-}
-
 #[test]
 #[ignore = "second tier: needs Python"]
 fn empty_nodes_copy_a_state_that_is_larger_than_a_message_and_upgrade_it() {
-    let project = counter_project("service_replaced");
+    let (project, ports) = counter_project("service_replaced");
     let old = start_counters(&project, ["1"; 3]);
-    wait_until_ready(&project);
+    await_caught_up(ports);
     assert_eq!(last_result(&project, &"note ".repeat(20)), "20");
     let renamed = COUNTER.replace("STEP", "1").replace("notes", "memos") + RENAMING;
     let mut new = Vec::new();
     for (running, node) in old.into_iter().zip(["n1", "n2", "n3"]) {
+        await_caught_up(ports);
         drop(running);
         std::fs::remove_dir_all(project.join(".pasc/service").join(node)).unwrap();
         let running = start_counter(&project, node, &renamed);
         running.wait_for("copied the state of");
         new.push(running);
-        wait_until_ready(&project);
     }
+    await_caught_up(ports);
     assert_eq!(last_result(&project, "note"), "21");
 }
 
 #[test]
 #[ignore = "second tier: needs Python"]
 fn a_node_whose_data_differs_is_rebuilt_although_its_answers_were_right() {
-    let project = counter_project("service_compared");
+    let (project, ports) = counter_project("service_compared");
     let nodes = start_counters(&project, ["1", "1", "2"]);
-    wait_until_ready(&project);
+    await_caught_up(ports);
     assert_eq!(
         last_result(&project, &format!("step {}", "idle ".repeat(20))),
         "0"
     );
     nodes[2].wait_for("s3 has diverged");
     nodes[2].wait_for("copied the state of");
+    await_caught_up(ports);
     let [first, _second, _third] = nodes;
     drop(first);
     assert_eq!(last_result(&project, "count"), "1");
@@ -249,9 +238,9 @@ fn a_node_whose_data_differs_is_rebuilt_although_its_answers_were_right() {
 #[test]
 #[ignore = "second tier: needs Python"]
 fn a_call_on_which_all_nodes_disagree_fails_and_later_calls_go_on() {
-    let project = counter_project("service_disputed");
+    let (project, ports) = counter_project("service_disputed");
     let _nodes = start_counters(&project, ["1", "2", "3"]);
-    wait_until_ready(&project);
+    await_caught_up(ports);
     assert!(last_result(&project, "step count").starts_with("the nodes disagree"));
     assert_eq!(last_result(&project, "note"), "1");
 }
