@@ -9,9 +9,9 @@ import subprocess
 import sys
 from pathlib import Path
 
-from harness import PASC, ROOT, SERVERS, argument_parser, isolate, pasc_json, serving
+from harness import PASC, ROOT, SERVERS, argument_parser, isolate, pasc_json, serving, wait_until_caught_up
 from harness.node import built
-from harness.simplekv import SimpleKv, cluster, wait_until_serving
+from harness.simplekv import SimpleKv, cluster
 
 MODES = ["hardened", "plain"]
 CLIENTS_PER_NODE = 24
@@ -30,7 +30,7 @@ def work(nodes: list[SimpleKv]) -> tuple[float, int]:
 
 
 def measure(nodes: list[SimpleKv], seconds: int) -> dict[str, float]:
-    wait_until_serving(nodes)
+    wait_until_caught_up(nodes)
     clients = CLIENTS_PER_NODE * len(nodes)
     load = ["--load", "redis=" + ",".join(node.address for node in nodes), "--clients", clients, "--keys", KEYS_PER_CLIENT]
     before = work(nodes)

@@ -1,7 +1,7 @@
 """Advice from `pasc simplekv import` and `export`."""
 
-from harness import serving
-from harness.simplekv import Redis, SimpleKv, cluster, wait_until_serving
+from harness import serving, wait_until_caught_up
+from harness.simplekv import Redis, SimpleKv, cluster
 from steps import named, pasc, says
 
 KEYS = {f"key{number}": f"{number:04}" * 2500 for number in range(400)}
@@ -26,7 +26,7 @@ def occupied_target():
 
 def occupied_cluster():
     with serving([Redis(), *cluster(["params.copies=1"], size=2)]) as (source, *nodes):
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         source.client().mset(KEYS)
         nodes[0].client().mset({"stray": 1})
         holder = next(node for node in nodes if node.client().dbsize())

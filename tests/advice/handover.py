@@ -5,7 +5,7 @@ import shutil
 from pathlib import Path
 
 from configured import Configured, snapshot
-from harness import free_ports, new_directory, serving
+from harness import free_ports, new_directory, serving, wait_until_caught_up
 from slips import create, has
 from steps import back_up, logged, named, refusal, restore, restore_all, run, says, start, stop
 
@@ -21,6 +21,8 @@ def migrated(size):
         server.list([it.line() for it in servers if size > 1])
     with serving(servers):
         create(servers[0], "/live")
+        if size > 1:
+            wait_until_caught_up(servers)
         yield servers
 
 
@@ -78,8 +80,10 @@ def lost_state_of_member():
         says(lose_state(last), "restore a backup")
         restore(last, backup, named(restore(last, backup, succeeds=False), "add `(.*?)`"))
         check([last.start(), *servers])
+        wait_until_caught_up(servers)
         delete_note(lose_state(last))
         check([last.start(), *servers])
+        wait_until_caught_up(servers)
         move_away(last.data.with_name(named(lose_state(last), "To copy the tree from the other members, move `(.*?)` out")))
         check([last.start(), *servers])
 

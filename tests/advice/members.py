@@ -72,6 +72,7 @@ def bootstrap():
         first.send("Add", note="early")
         check([last.start()], "early")
         logged(first, f"remove `{flag}`")
+        check(members, "early")
         stop(members)
         for member in (first, second):
             member.flags.remove(flag)

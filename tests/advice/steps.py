@@ -4,7 +4,7 @@ import contextlib
 import re
 import subprocess
 
-from harness import PASC, PATIENCE_SECONDS, serving, wait_for
+from harness import PASC, PATIENCE_SECONDS, serving, wait_for, wait_until_caught_up
 from harness.served import service
 
 CLUSTER = "data/cluster.toml"
@@ -96,6 +96,7 @@ def notebook(size):
 
 
 def check(members, *notes):
+    wait_until_caught_up(members)
     for member in members:
-        found = member.wait().send("Show")["notes"]
+        found = member.send("Show")["notes"]
         assert found == list(notes), f"{member.name} has {found}"

@@ -11,7 +11,7 @@ import subprocess
 import textwrap
 import uuid
 
-from harness import PASC, ROOT, chosen_scenarios, free_ports, isolate, serving, verdict, wait_for
+from harness import PASC, ROOT, chosen_scenarios, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.entries import FULL
 from harness.served import Served
 
@@ -146,6 +146,7 @@ def running(shop=None):
     shop = shop or Shop()
     with serving(shop.members):
         shop.order()
+        wait_until_caught_up(shop.members)
         yield shop, *shop.members
 
 
@@ -177,6 +178,7 @@ def lost_disk():
         shop.order()
         shop.run(*blocks("one-member-lost-its-disk"), [third])
         shop.check()
+        wait_until_caught_up(shop.members)
         # This order needs the vote of the new member.
         second.kill()
         shop.order()
@@ -186,8 +188,6 @@ def lost_disk():
 
 def two_lost_disks():
     with running() as (shop, first, second, third):
-        # The survivor has every order, because its read has waited for them.
-        shop.check()
         for member in (second, third):
             member.kill()
             member.wipe()

@@ -50,6 +50,9 @@ class Entries(Server):
             return response.status, response.read().decode()
         return UNAVAILABLE, ""
 
+    def status_address(self) -> tuple[str, int]:
+        return self.host, self.node_port
+
     def is_up(self) -> bool:
         return self.request(self.node_port, "/ready")[0] == 200
 

@@ -1,8 +1,6 @@
 """A node that runs one of the examples."""
 
-import contextlib
 import functools
-import http.client
 import json
 import os
 import re
@@ -75,17 +73,8 @@ class Node(Server):
         """Chooses a version. The current one starts from source files; the compiler of an earlier one is not optimised."""
         self.binary, self.sources, self.is_prebuilt = binary, sources, binary != PASC
 
-    def page(self, path: str) -> str | None:
-        """A page such as `/metrics`, if the node answers with the status 200."""
-        connection = http.client.HTTPConnection(self.peer_host, self.peer_port, timeout=5)
-        with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(connection):
-            connection.request("GET", path)
-            response = connection.getresponse()
-            return response.read().decode() if response.status == 200 else None
-        return None
-
-    def is_ready(self) -> bool:
-        return bool(self.pid) and self.page("/ready") is not None
+    def status_address(self) -> tuple[str, int]:
+        return self.peer_host, self.peer_port
 
     def is_up(self) -> bool:
         return self.is_ready()

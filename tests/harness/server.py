@@ -2,6 +2,7 @@
 
 import abc
 import contextlib
+import http.client
 import os
 import shutil
 import signal
@@ -61,6 +62,24 @@ class Server(abc.ABC):
     @abc.abstractmethod
     def is_up(self) -> bool:
         """Whether it answers clients."""
+
+    def status_address(self) -> tuple[str, int] | None:
+        """The host and port of its `/ready` and `/metrics`, if it is a pasc node."""
+        return None
+
+    def page(self, path: str) -> str | None:
+        """A page such as `/metrics`, if the node answers with the status 200."""
+        address = self.status_address()
+        assert address, f"{self.name} has no status port"
+        connection = http.client.HTTPConnection(*address, timeout=5)
+        with contextlib.suppress(OSError, http.client.HTTPException), contextlib.closing(connection):
+            connection.request("GET", path)
+            response = connection.getresponse()
+            return response.read().decode() if response.status == 200 else None
+        return None
+
+    def is_ready(self) -> bool:
+        return bool(self.pid) and self.page("/ready") is not None
 
     @property
     def address(self) -> str:

@@ -7,7 +7,7 @@ from typing import Any
 
 from .node import Node
 from .sandbox import free_ports
-from .server import PATIENCE_SECONDS, Server, wait_for
+from .server import PATIENCE_SECONDS, Server
 
 
 class Store(Server):
@@ -49,15 +49,6 @@ class SimpleKv(Store, Node):
 def cluster(settings: Iterable[str] = (), size: int = 3, ports: int = 0) -> list[SimpleKv]:
     ports = ports or free_ports()
     return [SimpleKv(settings, size, ports, number) for number in range(1, size + 1)]
-
-
-def are_serving(nodes: list[SimpleKv]) -> bool:
-    """Whether every node says that all nodes are alive and have all their keys."""
-    return all(node.pid and node.metrics("serving") == [len(nodes)] for node in nodes)
-
-
-def wait_until_serving(nodes: list[SimpleKv]) -> None:
-    wait_for("all nodes to serve", lambda: are_serving(nodes))
 
 
 def failures(nodes: list[SimpleKv]) -> list[str]:

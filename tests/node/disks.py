@@ -15,7 +15,20 @@ from kazoo.exceptions import KazooException, NodeExistsError, NoNodeError, Quota
 from kazoo.handlers.threading import KazooTimeoutError
 from redis.exceptions import ResponseError
 
-from harness import PASC, argument_parser, heading, isolate, new_directory, row, serving, simplekv, verdict, wait_for, zookeeper
+from harness import (
+    PASC,
+    argument_parser,
+    heading,
+    isolate,
+    new_directory,
+    row,
+    serving,
+    simplekv,
+    verdict,
+    wait_for,
+    wait_until_caught_up,
+    zookeeper,
+)
 
 BLOCK = 4096
 KEYS = 40
@@ -101,13 +114,6 @@ def missing(kind, node, count):
     return [key for key, text in enumerate(found) if text is None]
 
 
-def wait_until_healed(kind, nodes):
-    for node in nodes:
-        wait_for(f"{node.name} to be ready", node.is_ready)
-    if kind is Redis and len(nodes) > 1:
-        simplekv.wait_until_serving(nodes)
-
-
 def cut_power(node, chance):
     """Leaves the mark as the node last synced it."""
     node.kill()
@@ -157,11 +163,11 @@ def damage_one(kind, rounds, chance):
     with serving(kind.nodes(3)) as nodes:
         count, lost = 0, 0
         for number in range(rounds):
-            wait_until_healed(kind, nodes)
+            wait_until_caught_up(nodes)
             count = write(kind, chance.choice(nodes), count)
             victims = [] if number % 5 == 4 else [chance.choice(nodes)]
             done, _ = disturb(nodes, victims, number % 2 == 1 or not victims, chance)
-            wait_until_healed(kind, nodes)
+            wait_until_caught_up(nodes)
             gone = sum(len(missing(kind, node, count)) for node in nodes)
             row(kind.__name__, done, f"lost {gone}" if gone else "healed")
             lost += gone
@@ -170,7 +176,7 @@ def damage_one(kind, rounds, chance):
 
 def damage_most(kind, size, chance):
     with serving(kind.nodes(size)) as nodes:
-        wait_until_healed(kind, nodes)
+        wait_until_caught_up(nodes)
         count = write(kind, nodes[0], 0)
         victims = chance.sample(nodes, chance.randint(size // 2 + 1, size))
         done, log = disturb(nodes, victims, chance.random() < 0.5, chance)
@@ -203,7 +209,7 @@ def salvage(kind, nodes, source, count):
         assert done.returncode == 0 and "was salvaged" in done.stderr, done.stderr
     for node in nodes:
         node.start()
-    wait_until_healed(kind, nodes)
+    wait_until_caught_up(nodes)
     gone = missing(kind, nodes[0], count)
     assert gone == list(range(count - len(gone), count)), f"the salvaged writes have a hole: {gone}"
     return f"salvaged {count - len(gone)} of {count}"

@@ -12,7 +12,18 @@ from pathlib import Path
 from kazoo.client import KazooClient
 from kazoo.exceptions import QuotaExceededError
 
-from harness import PASC, PATIENCE_SECONDS, argument_parser, isolate, new_directory, serving, verdict, wait_for, zookeeper
+from harness import (
+    PASC,
+    PATIENCE_SECONDS,
+    argument_parser,
+    isolate,
+    new_directory,
+    serving,
+    verdict,
+    wait_for,
+    wait_until_caught_up,
+    zookeeper,
+)
 from harness.entries import FULL, members
 from harness.released import release
 
@@ -137,6 +148,7 @@ def reuse(_):
     with serving(nodes):
         fill(nodes[0], 2_000, 40)
         nodes[0].call("Clear")
+        wait_until_caught_up(nodes)
         nodes[1].kill()
         nodes[1].start().wait()
         assert fill(nodes[1], 5, 60_000)[1] > 6 << 20
@@ -153,6 +165,7 @@ def snapshots(_):
     """Two members of three can lose the program's snapshot, and the only member can lose either of its two."""
     with serving(members(3)) as nodes:
         nodes[0].call("Fill", first=0, count=30, length=10)
+        wait_until_caught_up(nodes)
         for number, node in enumerate(nodes[:2], 1):
             node.stop()
             damage(node.files / f"snapshot-entries{number}")

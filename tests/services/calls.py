@@ -9,7 +9,19 @@ import ssl
 import subprocess
 import uuid
 
-from harness import EXAMPLES, PASC, PATIENCE_SECONDS, Server, free_ports, isolate, new_directory, serving, verdict, wait_for
+from harness import (
+    EXAMPLES,
+    PASC,
+    PATIENCE_SECONDS,
+    Server,
+    free_ports,
+    isolate,
+    new_directory,
+    serving,
+    verdict,
+    wait_for,
+    wait_until_caught_up,
+)
 
 COUNTER = EXAMPLES / "counter/counter.pasc"
 
@@ -23,6 +35,9 @@ class Member(Server):
 
     def command(self):
         return [PASC, "serve", self.program, *self.options]
+
+    def status_address(self):
+        return self.host, self.node_port
 
     def is_up(self):
         with contextlib.suppress(OSError):
@@ -77,6 +92,7 @@ def three_members_with_tokens():
         expect(second.call("Increment", {"by": 3}, "bob-token", key="a"), count(5, 3))
         expect(third.call("Increment", {"by": 6}, "bob-token")[1]["body"], {"reason": "the counter is full", "room": 5})
 
+        wait_until_caught_up(members)
         first.kill()
         expect(second.call("Increment", {"by": 1}, "ann-token"), count(6, 3))
         first.start().wait()

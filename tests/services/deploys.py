@@ -3,7 +3,7 @@
 
 import shutil
 
-from harness import PASC, argument_parser, isolate, serving, verdict, wait_for
+from harness import PASC, argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.released import release
 from harness.served import deploy, roll, service
 
@@ -230,6 +230,7 @@ def upgrade(_options):
             member.stop()
             member.binary = PASC
             member.start().wait()
+        wait_until_caught_up(members)
         # This copy has the log only up to the migration, and follows it from there with the new release.
         last.stop()
         last.wipe()

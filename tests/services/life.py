@@ -9,7 +9,7 @@ import subprocess
 import time
 from concurrent.futures import ThreadPoolExecutor
 
-from harness import argument_parser, isolate, serving, verdict, wait_for
+from harness import argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.faults import delay_syncs, intercept, set_clock
 from harness.served import deploy, exchange, roll, service, token
 
@@ -104,6 +104,7 @@ def try_clocks(members):
     for _ in range(2):
         members[0].pasc("reset-time", "data/cluster.toml", "--wait=3m")
         check(0)
+        wait_until_caught_up(members)
         members[0].kill()
         members[0].start().wait()
     assert "at an operator's command" in members[0].log()

@@ -27,6 +27,7 @@ from harness import (
     serving,
     verdict,
     wait_for,
+    wait_until_caught_up,
 )
 
 CALLERS = ["bank", "ann", "bob", "cid"]
@@ -70,9 +71,8 @@ class Member(Server):
             for it in [self.binary, "serve", self.program, *places, *security, "--metrics", f"127.0.0.1:{self.port + 1}", *service.flags]
         ]
 
-    def page(self, path):
-        status, body = request(self.port + 1, "GET", path)
-        return body if status == 200 else None
+    def status_address(self):
+        return self.host, self.port + 1
 
     def is_up(self):
         return self.page("/ready") is not None
@@ -157,6 +157,7 @@ def working(*clients):
 
 def disturb(service, rounds):
     for fault in itertools.islice(itertools.cycle(["kill", "pause", "wipe", "stop"]), 4 * rounds):
+        wait_until_caught_up(service.members)
         leaders = [member for member in service.members if member.metric("program_leads")]
         victim = random.choice(leaders + service.members[: 1 if leaders else None])
         if fault == "pause":
@@ -261,6 +262,7 @@ def growth(options):
         member.wait()
 
     def restart(member, wipes):
+        wait_until_caught_up(service.members)
         member.stop()
         if wipes:
             member.wipe()
@@ -278,6 +280,7 @@ def growth(options):
             assert service.read("Sum")["version"] == 1, "the switch has not waited for the last member"
             restart(service.members[0], wipes=False)
             wait_for("the switch", lambda: service.read("Sum")["version"] == 2)
+            wait_until_caught_up(service.members)
             service.change_members("remove", 2)
             service.members.pop(1).remove()
             restart(service.members[1], wipes=True)

@@ -10,7 +10,7 @@ import sqlite3
 import sys
 import time
 
-from harness import EXAMPLES, argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness import EXAMPLES, argument_parser, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.faults import intercept, set_clock
 from harness.proxy import Helper, proxy
 from harness.served import deploy, exchange, service, token
@@ -56,6 +56,7 @@ def main():
         with working(remit, remit):
             while not rounds or time.monotonic() < began + seconds:
                 for victim in random.sample([*members, payments, worker], 5):
+                    wait_until_caught_up(members)
                     victim.kill()
                     victim.start().wait()
                     time.sleep(random.uniform(0, seconds / 100))

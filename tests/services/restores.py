@@ -5,7 +5,7 @@ import json
 import signal
 import subprocess
 
-from harness import PASC, argument_parser, isolate, serving, verdict, wait_for
+from harness import PASC, argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.released import release
 from harness.served import deploy, service
 
@@ -117,6 +117,7 @@ def all_types(options):
         original = dump(first, back_up(first))
         assert original.stat().st_mode & 0o777 == 0o600
         load(members, through_jq(original, LIKE_JAVASCRIPT if options.entries <= 10_000 else "."))
+        wait_until_caught_up(members)
         members[1].stop()
         members[1].wipe()
         members[1].start().wait()
@@ -125,6 +126,7 @@ def all_types(options):
             assert member.send("Fill", "fill0", **{"from": 0, "count": 5000})["rows"] == 5000, "a key has lost its answer"
             letters = member.ask("GET", "/mailbox", caller="worker")[1]["letters"]
             assert [it["message"]["body"]["rows"] for it in letters] == [at + 5000 for at in starts][: len(letters)] != []
+        wait_until_caught_up(members)
         stop(members)
         expected = data_of(original)
         for member in members:
@@ -209,6 +211,7 @@ def only_one(options, binary=PASC):
         member.binary = binary
     with serving(members):
         first.send("Add", n=1000)
+        wait_until_caught_up(members)
         stop(members)
         subprocess.run([binary, "dump", "data", "dump.jsonl"], cwd=first.directory, check=True, capture_output=True)
         for member in members:
@@ -218,9 +221,11 @@ def only_one(options, binary=PASC):
             member.binary = PASC
         assert totals(start(members)) == {1000}
         for member in others:
+            wait_until_caught_up(members)
             member.stop()
             member.wipe()
             assert totals([member.start()]) == {1000}
+        wait_until_caught_up(members)
         first.stop()
         assert totals(others) == {1000}
         assert totals([first.start()]) == {1000}

@@ -7,7 +7,7 @@ import subprocess
 import time
 import uuid
 
-from harness import argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness import argument_parser, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.entries import FULL
 from harness.released import release
 from harness.served import CALLERS, Served, exchange, token
@@ -85,6 +85,7 @@ def wrong_id(hosts):
     """The replacement of member 3 first gets the id 2, and is then a clone of member 2. The other two serve all along."""
     with serving(hosts.first(3)) as (first, second, third):
         add(first)
+        wait_until_caught_up([first, second, third])
         third.kill()
         for is_clone in (False, True):
             third.wipe()
@@ -111,6 +112,7 @@ def moving(hosts):
     """Member 3 moves to another machine. While its old process still runs and the others disagree about the address, neither votes."""
     with serving(hosts.first(3)) as (first, second, third):
         add(first)
+        wait_until_caught_up([first, second, third])
         third.stop()
         moved = hosts.set(4, [1, 2, 4], own_id=3)
         shutil.copytree(third.data, moved.data)
@@ -125,6 +127,7 @@ def moving(hosts):
         second.stop()
         hosts.set(2, [1, 2, 4]).start()
         assert add(moved.wait()) == 3
+        wait_until_caught_up([first, second, moved])
         first.kill()
         assert add(second) == 4
         moved.kill()
@@ -139,6 +142,7 @@ def last_holder(hosts):
         for _ in range(16):
             time.sleep(0.5)
             add(first)
+        wait_until_caught_up([first, second])
         new = [hosts.set(number, range(1, 5)) for number in (3, 4)]
         for number, member in enumerate(new, 3):
             mount(member, 14)
@@ -180,6 +184,7 @@ def unequal_disks(hosts):
 def fork(first, second, third, lost_writes, later_writes):
     """Members 1 and 3 go on without the last writes of 1 and 2. Returns their total, and leaves member 2 down."""
     add(first)
+    wait_until_caught_up([first, second, third])
     third.stop()
     first.stop()
     shutil.copytree(first.data, first.directory / "copy")
@@ -210,8 +215,7 @@ def outvoted(_hosts):
             # It may have been killed before it had executed the last write.
             kept = re.search(r'"total", "value": (\d+)', second.pasc("dump", f"{second.files}.diverged-1"))
             assert int(kept[1]) > 49_000
-            # It answers calls as soon as it has the copy, but is ready only once it votes again.
-            second.wait()
+            wait_until_caught_up([first, second, third])
             first.kill()
             assert add(second) == total + 2
 
@@ -221,6 +225,7 @@ def split_history(hosts):
     with serving(hosts.first(3)) as members:
         first, second, third = members
         total = fork(*members, 10, 20)
+        wait_until_caught_up([first, third])
         first.kill()
         first.wipe()
         third.stop()
@@ -240,6 +245,7 @@ def half_lost(hosts):
     """One of two members loses its disk, and both say how to get out of that."""
     with serving(hosts.first(2)) as (first, second):
         add(first)
+        wait_until_caught_up([first, second])
         second.kill()
         second.wipe()
         second.start()
@@ -255,10 +261,11 @@ def half_lost(hosts):
 
 
 def check_quiet(members):
+    wait_until_caught_up(members)
     members[0].pasc("status", CLUSTER)
     for member in members:
         wait_for("the links", lambda it=member: not re.search(r"pasc_link_connected.* 0\n", it.request(it.node_port, "/metrics")[1]))
-        assert member.wait() and not any(member.metric(name) for name in ALARMS), member.log()
+        assert not any(member.metric(name) for name in ALARMS), member.log()
 
 
 def replacements(hosts):

@@ -9,7 +9,7 @@ import random
 import time
 from typing import Any
 
-from harness import PASC, argument_parser, isolate, new_directory, serving, verdict, wait_for
+from harness import PASC, argument_parser, isolate, new_directory, serving, verdict, wait_for, wait_until_caught_up
 from harness.released import add_release, release
 from members import Service, request, token_of, working
 
@@ -64,6 +64,7 @@ def main() -> None:
         return {member.metric("program_version") for member in service.members} - {0}
 
     def restart(member: Any, wipes: bool) -> None:
+        wait_until_caught_up(service.members)
         member.kill()
         if wipes:
             member.wipe()

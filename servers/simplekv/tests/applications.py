@@ -14,7 +14,7 @@ import celery
 import django
 import django.conf
 
-from harness import free_ports, isolate, new_directory, serving, verdict, wait_for
+from harness import free_ports, isolate, new_directory, serving, verdict, wait_for, wait_until_caught_up
 from harness.simplekv import cluster
 
 # The worker imports this file, too.
@@ -71,6 +71,7 @@ def use_celery(victim):
 if __name__ == "__main__":
     isolate()
     with serving(cluster(["params.reads=2", "params.writes=2"], ports=PORTS)) as nodes:
+        wait_until_caught_up(nodes)
         use_django()
         done = use_celery(nodes[0])
     verdict(done == JOBS, f"Celery {celery.__version__}: {done} of {JOBS} jobs have the right result")

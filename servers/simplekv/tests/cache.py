@@ -5,8 +5,8 @@ same number of keys. The hit rates must be within 5 points, and SimpleKV's memor
 import itertools
 import random
 
-from harness import argument_parser, heading, isolate, row, serving, verdict, wait_for
-from harness.simplekv import Redis, cluster, failures, wait_until_serving
+from harness import argument_parser, heading, isolate, row, serving, verdict, wait_for, wait_until_caught_up
+from harness.simplekv import Redis, cluster, failures
 
 POLICIES = ["noeviction", "allkeys-lru", "volatile-lru", "allkeys-random", "volatile-random", "volatile-ttl"]
 VALUE = "x" * 500
@@ -79,7 +79,7 @@ def main():
     isolate()
     is_met = True
     with serving(cluster(["durability=none"], options.nodes)) as nodes, serving([Redis()]) as others:
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         stores = [[server.client() for server in servers] for servers in (nodes, others)]
         heading("policy", "tags", "hits in SimpleKV", "in Redis", "most memory, of the limit", "keys in SimpleKV", "in Redis")
         for policy, has_tags in itertools.product(options.policy or POLICIES, [False, True]):

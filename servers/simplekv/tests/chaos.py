@@ -9,9 +9,9 @@ import threading
 import time
 
 from faults import Faults
-from harness import PATIENCE_SECONDS, isolate, serving, verdict
+from harness import PATIENCE_SECONDS, isolate, serving, verdict, wait_until_caught_up
 from harness.faults import separate
-from harness.simplekv import SimpleKv, cluster, failures, wait_until_serving
+from harness.simplekv import SimpleKv, cluster, failures
 from workload import Client, Model
 
 CLIENTS = 6
@@ -20,7 +20,7 @@ CLIENTS = 6
 def settle(model: Model, nodes: list[SimpleKv]) -> list[str]:
     """The violations that remain once the nodes have had time to converge."""
     # A node that is catching up passes reads on, so only then does each node answer for itself.
-    wait_until_serving(nodes)
+    wait_until_caught_up(nodes)
     # Commands that their clients gave up on can wait for a decider for 10 seconds.
     time.sleep(12)
     deadline = time.monotonic() + PATIENCE_SECONDS
@@ -41,7 +41,7 @@ def main() -> None:
     separate(nodes)
     with serving(nodes):
         faults = Faults(nodes, options.majority, options.seed)
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         model, done = Model(options.majority), threading.Event()
         clients = [Client(nodes, model, done) for _ in range(CLIENTS)]
         for client in clients:

@@ -6,8 +6,9 @@ import random
 import shutil
 import time
 
+from harness import wait_until_caught_up
 from harness.faults import blocked
-from harness.simplekv import SimpleKv, wait_until_serving
+from harness.simplekv import SimpleKv
 
 
 class Faults:
@@ -23,7 +24,7 @@ class Faults:
         faults = self.random.choices([self.kill, self.pause, self.isolate, self.cut_link, self.mute], k=self.random.randint(1, 2))
         if not self.keeps_disks and self.random.random() < 0.35:
             faults[0] = self.random.choice([self.wipe, self.restore, self.restore])
-            wait_until_serving(self.nodes)
+            wait_until_caught_up(self.nodes)
         with contextlib.ExitStack() as repairs:
             for fault, node in zip(faults, self.random.sample(self.nodes, len(faults)), strict=True):
                 print(f"{time.strftime('%T')} {fault.__name__} {node.name}", flush=True)

@@ -5,14 +5,14 @@ a part of a flush or of a transaction, and all must end up with the same keys an
 import itertools
 import threading
 
-from harness import argument_parser, isolate, serving, verdict, wait_for
+from harness import argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.released import release
-from harness.simplekv import cluster, failures, wait_until_serving
+from harness.simplekv import cluster, failures
 
 
 def fill(nodes, count):
     """Returns some of the keys."""
-    wait_until_serving(nodes)
+    wait_until_caught_up(nodes)
     keys = [f"old:{n}" if n % 4 else f"{{old}}:{n}" for n in range(count)]
     client = nodes[0].client()
     for start in range(0, count, 1000):
@@ -55,7 +55,7 @@ def flush_under_load(nodes, flusher, count):
     done.set()
     for writer in writers:
         writer.join()
-    wait_until_serving(nodes)
+    wait_until_caught_up(nodes)
     wait_for("the nodes to agree", lambda: len({frozenset(node.client().keys()) for node in nodes}) == 1)
     left = set(flusher.client().keys())
     assert "later" in left and all((one in left) == (other in left) for one, other in pairs)
@@ -65,13 +65,14 @@ def flush_under_load(nodes, flusher, count):
 def flush_and_crash(nodes, count):
     sample = fill(nodes, count)
     away, flusher = nodes[0], nodes[-1]
+    wait_until_caught_up(nodes)
     away.kill()
     wait_for("the others to notice", lambda: all(node.metrics("serving") == [2] for node in nodes[1:]))
     flusher.client().flushdb()
     nodes[1].kill()
     nodes[1].start()
     away.start()
-    wait_until_serving(nodes)
+    wait_until_caught_up(nodes)
     wait_until_gone(nodes, sample)
     wait_for("the memory to be freed", lambda: all("lazyfree_pending_objects:0" in node.client().info() for node in nodes))
     assert all(node.client().dbsize() == 0 for node in nodes)

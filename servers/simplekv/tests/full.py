@@ -7,8 +7,8 @@ import itertools
 
 import redis
 
-from harness import argument_parser, isolate, serving, verdict, wait_for
-from harness.simplekv import SimpleKv, cluster, failures, wait_until_serving
+from harness import argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
+from harness.simplekv import SimpleKv, cluster, failures
 
 SMALL = ["limits.state_words=1000000", "params.slots=256"]
 
@@ -38,7 +38,7 @@ def recover(nodes):
         with contextlib.suppress(redis.OutOfMemoryError):
             return node.client().incr("again")
 
-    wait_until_serving(nodes)
+    wait_until_caught_up(nodes)
     for node in nodes:
         wait_for("room for a write", lambda node=node: is_written(node))
     assert not failures(nodes), failures(nodes)[:3]
@@ -56,7 +56,7 @@ def write_to_a_larger_peer():
     nodes = cluster(SMALL, 2)
     nodes[0] = SimpleKv(SMALL[1:], 2, nodes[1].ports, 1)
     with serving(nodes):
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         fill(nodes[0])
         nodes[0].client().flushall()
         recover(nodes)
@@ -64,7 +64,7 @@ def write_to_a_larger_peer():
 
 def fill_both_sides():
     with serving(cluster(SMALL, 2)) as nodes:
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         one, other = nodes
         other.stop()
         fill(one)

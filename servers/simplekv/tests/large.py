@@ -13,8 +13,8 @@ from typing import Any
 
 import redis
 
-from harness import heading, isolate, row, serving, verdict, wait_for
-from harness.simplekv import SimpleKv, are_serving, cluster, failures, wait_until_serving
+from harness import heading, isolate, row, serving, verdict, wait_for, wait_until_caught_up
+from harness.simplekv import SimpleKv, cluster, failures
 
 BATCH = 500
 TARGET_MS = 100
@@ -80,8 +80,9 @@ def wait_for_lengths(nodes: list[SimpleKv], length: int, seconds: float) -> None
 
     def have_converged() -> bool:
         time.sleep(0.5)
+        wait_until_caught_up(nodes, seconds)
         lengths = (client.execute_command(command, key) for client in clients for key, command in LENGTHS.items())
-        return are_serving(nodes) and all(found == length for found in lengths)
+        return all(found == length for found in lengths)
 
     wait_for(f"{length:,} elements in each value on each node", have_converged, seconds)
 
@@ -119,13 +120,14 @@ def main() -> None:
     numbers, most = range(options.elements), options.elements * 9 // 10
     waits_ms: list[int] = []
     with serving(cluster()) as nodes:
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         replaced = nodes[-1]
         heading("phase", "seconds", *(f"longest wait on {node.name}, ms" for node in nodes))
         with probing(nodes, "idle", []):
             time.sleep(5)
         with probing(nodes, "write nine tenths", waits_ms):
             fill(nodes, numbers[:most])
+        wait_until_caught_up(nodes)
         with probing(nodes, f"replace {replaced.name}, and write the rest", waits_ms):
             replaced.kill()
             replaced.wipe()

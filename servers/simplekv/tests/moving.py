@@ -5,8 +5,8 @@ It also checks that both commands name what they cannot carry, and refuse what w
 import subprocess
 import time
 
-from harness import PASC, argument_parser, isolate, serving, verdict, wait_for
-from harness.simplekv import Redis, cluster, failures, wait_until_serving
+from harness import PASC, argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
+from harness.simplekv import Redis, cluster, failures
 
 FILL = r"""
 for n = tonumber(ARGV[1]), ARGV[2] - 1 do
@@ -71,7 +71,7 @@ def main():
     options = parser.parse_args()
     isolate()
     with serving([Redis("--enable-debug-command", "yes") for _ in range(2)]) as (first, second), serving(cluster()) as nodes:
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         round_trip(first, second, nodes, options.keys)
         losses(first, nodes[0])
         conflict(first, second, nodes[0])

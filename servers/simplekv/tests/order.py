@@ -7,8 +7,8 @@ import time
 
 import redis
 
-from harness import argument_parser, isolate, serving, verdict, wait_for
-from harness.simplekv import cluster, failures, wait_until_serving
+from harness import argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
+from harness.simplekv import cluster, failures
 
 FILL = """
 redis.call('DEL', 'published')
@@ -64,7 +64,7 @@ def main():
     isolate()
     with serving(cluster(options.set)) as nodes:
         for number in range(options.rounds):
-            wait_until_serving(nodes)
+            wait_until_caught_up(nodes)
             crash(nodes, options.fields, number)
         assert not failures(nodes), failures(nodes)
     verdict(True, f"no node has shown a mix of writes in {options.rounds} crashes")

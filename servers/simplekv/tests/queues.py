@@ -14,7 +14,7 @@ import os
 import time
 
 import balancer
-from harness import ROOT, SERVERS, argument_parser, free_ports, isolate, new_directory, serving, verdict, wait_for
+from harness import ROOT, SERVERS, argument_parser, free_ports, isolate, new_directory, serving, verdict, wait_for, wait_until_caught_up
 from harness.sandbox import process_group
 from harness.simplekv import Redis, cluster
 
@@ -54,7 +54,8 @@ def run(name, uses_redis):
         halfway = folder / "halfway"
         wait_for("half of the work", lambda: halfway.exists() or process.poll() is not None, deadline)
         if halfway.exists():
-            stores[0].wait().kill()
+            wait_until_caught_up(stores)
+            stores[0].kill()
             if uses_redis:
                 stores[0].start().wait()
             (folder / "killed").touch()

@@ -6,7 +6,7 @@ import subprocess
 
 import redis
 
-from harness import PASC, PATIENCE_SECONDS, free_ports, isolate, verdict, wait_for
+from harness import PASC, PATIENCE_SECONDS, free_ports, isolate, verdict, wait_for, wait_until_caught_up
 from harness.simplekv import cluster
 
 KEYS = 500
@@ -67,6 +67,7 @@ def main():
     wait_for("n1 to hand over its keys", lambda: not nodes.client(1).info("keyspace"))
     nodes.stop(1)
     nodes.check(3)
+    wait_until_caught_up(list(nodes.nodes.values()))
     nodes.stop(2)
     wait_for("n2 to count as dead", lambda: '"s2":0' in status_of_n3(nodes))
     nodes.tell("s3", 'Remove { node: "s2" }')

@@ -10,7 +10,7 @@ import pytest
 import redis
 
 from compare import Server
-from harness import PATIENCE_SECONDS, isolate, serving, simplekv, wait_for
+from harness import PATIENCE_SECONDS, isolate, serving, simplekv, wait_for, wait_until_caught_up
 
 # One script per line, unless the next is indented. Each runs with the key `k` and the argument `a`, in RESP2 and RESP3.
 SAME_AS_REDIS = (
@@ -112,7 +112,7 @@ def node(single):
 def cluster():
     """No node counts as dead, however slow the machine is."""
     with serving(simplekv.cluster([*SMALL_LIMITS, "params.writes=3", "params.silence=30000000"])) as nodes:
-        simplekv.wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         yield nodes
 
 

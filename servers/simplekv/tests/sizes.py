@@ -7,8 +7,8 @@ import time
 
 import redis
 
-from harness import argument_parser, heading, isolate, row, serving, verdict, wait_for
-from harness.simplekv import cluster, failures, wait_until_serving
+from harness import argument_parser, heading, isolate, row, serving, verdict, wait_for, wait_until_caught_up
+from harness.simplekv import cluster, failures
 
 PATIENCE_SECONDS = 600
 BATCH = 5000
@@ -75,7 +75,7 @@ def main():
     options = parser.parse_args()
     isolate()
     with serving(cluster(options.set, options.nodes)) as nodes:
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         clients = [node.client(PATIENCE_SECONDS) for node in nodes]
         fill(clients[-1], options.elements)
         wait_for("all nodes to be filled", lambda: all(client.llen("list") == options.elements for client in clients), PATIENCE_SECONDS)

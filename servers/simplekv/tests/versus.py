@@ -16,9 +16,9 @@ import pathlib
 import statistics
 import subprocess
 
-from harness import argument_parser, heading, isolate, row, serving, verdict, wait_for
+from harness import argument_parser, heading, isolate, row, serving, verdict, wait_for, wait_until_caught_up
 from harness.faults import OUTCOMES, flip_bits
-from harness.simplekv import Redis, SimpleKv, cluster, wait_until_serving
+from harness.simplekv import Redis, SimpleKv, cluster
 
 # RPOP takes what LPUSH has added.
 COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "RPOP", "ZADD"]
@@ -39,7 +39,7 @@ def benchmark(server, name, pipeline, requests, keys):
 def catch_up(nodes):
     mark = str(nodes[0].client().incr("mark"))
     wait_for("all nodes to have all writes", lambda: all(node.client().get("mark") == mark for node in nodes))
-    wait_until_serving(nodes)
+    wait_until_caught_up(nodes)
 
 
 def measure(nodes, name, pipeline, options):
@@ -56,7 +56,7 @@ def speed(options):
     singles = [SimpleKv(["durability=none"]), SimpleKv(["durability=none", "mode=plain"]), Redis()]
     with serving(singles), serving(cluster(["durability=none"])) as nodes:
         systems = dict(zip(SYSTEMS, [*([server] for server in singles), nodes], strict=True))
-        wait_until_serving(nodes)
+        wait_until_caught_up(nodes)
         # Otherwise, GET would find no keys in the first round.
         for servers in systems.values():
             benchmark(servers[0], "SET", 16, 15 * options.requests, options.keys)

@@ -14,7 +14,7 @@ import time
 
 import faults
 from client import OPEN, Connection, buffer, number, text
-from harness import argument_parser, isolate, serving, verdict, wait_for
+from harness import argument_parser, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.faults import intercept, separate
 from harness.zookeeper import add_cluster, ensemble, leader
 from workload import Workload
@@ -102,6 +102,7 @@ def main():
         load = Workload(servers, options.patience, options.seed, lock_session_seconds=SHORT_SESSION_SECONDS).start()
         start, recoveries = time.monotonic(), []
         for kind in schedule(options.only, chance):
+            wait_until_caught_up(servers, options.patience)
             head = leader(servers, options.patience)
             victim = chance.choice([head, head, *(server for server in servers if server is not head)])
             seconds, role = chance.choice(DURATIONS_SECONDS), "leader" if victim is head else "follower"

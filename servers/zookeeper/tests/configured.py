@@ -35,6 +35,9 @@ class Configured(Debian):
     def tool(self, action, *options):
         return [PASC, "zookeeper", action, "--config", self.write_config(), *map(str, options)]
 
+    def status_address(self):
+        return (self.host, self.port + 1) if self.is_ours else None
+
     def is_up(self):
         return b"Mode:" in self.word(b"srvr")
 

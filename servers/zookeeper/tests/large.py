@@ -9,7 +9,7 @@ from threading import Event
 
 from client import OPEN, Connection, buffer, long, number, text, vector
 from configured import Configured, snapshot
-from harness import argument_parser, free_ports, heading, isolate, row, serving, verdict, wait_for
+from harness import argument_parser, free_ports, heading, isolate, row, serving, verdict, wait_for, wait_until_caught_up
 
 LIVES_1_MS, LIVES_A_DAY = -1 << 56 | 1, -1 << 56 | 86_400_000
 SECONDS = 1200
@@ -110,6 +110,7 @@ def children(count, _):
 
 def replace(count, _, is_ours=True):
     with ensemble(3, snapshot(family(count)), is_ours) as [first, second, third]:
+        wait_until_caught_up([first, second, third], SECONDS)
         third.kill()
         third.wipe()
         with writing(first.wait(), "a wiped member catches up" + ("" if is_ours else ", in ZooKeeper"), "/p/new-"):

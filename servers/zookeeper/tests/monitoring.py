@@ -11,7 +11,7 @@ import re
 import select
 
 from client import OPEN, Connection, buffer, long, number, text
-from harness import PATIENCE_SECONDS, free_ports, isolate, serving, verdict, wait_for
+from harness import PATIENCE_SECONDS, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.zookeeper import Debian, add_cluster, ensemble
 
 ADMIN_OFFSET = 3
@@ -156,6 +156,7 @@ def observe(servers):
                              ("GET", "/commands"), ("GET", "/")]:  # fmt: skip
             seen[f"{method} {path}"] = admin(leader, path, method)
         check_silent(follower)
+        wait_until_caught_up(servers)
         other.kill()
         leader, follower = leader_first([leader, follower])
         follower.kill()

@@ -17,7 +17,7 @@ import subprocess
 import threading
 import time
 
-from harness import Server, free_ports, isolate, serving, wait_for
+from harness import Server, free_ports, isolate, serving, wait_for, wait_until_caught_up
 from harness.zookeeper import Debian, ensemble
 
 PROGRAMS = "/usr/lib/postgresql/15/bin"
@@ -153,6 +153,7 @@ def run(zookeeper, nodes):
     # One of these servers is the one that the primary's Patroni is connected to.
     leader = next(server for server in zookeeper if b"Mode: leader" in server.word(b"srvr"))
     for server in [leader] + [server for server in zookeeper if server != leader]:
+        wait_until_caught_up(zookeeper)
         killed = time.time()
         server.kill()
         time.sleep(20)

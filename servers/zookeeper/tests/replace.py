@@ -13,7 +13,7 @@ import threading
 import time
 
 from client import Connection, buffer, number, text
-from harness import PATIENCE_SECONDS, heading, isolate, row, serving, verdict
+from harness import PATIENCE_SECONDS, heading, isolate, row, serving, verdict, wait_until_caught_up
 from harness.released import release
 from harness.zookeeper import add_cluster, ensemble
 from versus import fill
@@ -51,6 +51,7 @@ def main():
 
 def replace(victim, peers, usual_bytes, options):
     held = [usual_bytes[server] for server in [victim, *peers]]
+    wait_until_caught_up([victim, *peers])
     victim.kill()
     client = Connection(peers[0].port)
     # The first write waits for any election. 2,500 are more than the others can buffer for the victim.

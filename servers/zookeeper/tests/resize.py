@@ -14,7 +14,7 @@ from kazoo.exceptions import KazooException
 
 from client import Connection, buffer, long, text
 from configured import Configured
-from harness import PASC, PATIENCE_SECONDS, argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness import PASC, PATIENCE_SECONDS, argument_parser, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 
 # The participants and the observers. The last member is not the first one.
 STEPS = [([1, 2, 3], []), ([1, 2, 3], [4]), ([1, 2, 3, 4, 5], []), ([3, 4, 5], [2]), ([4], [])]
@@ -83,6 +83,9 @@ def reconfigure(old, members, lines):
 
 
 def check_tolerance(voters, writer):
+    # A standalone server has no node port.
+    if len(voters) > 1:
+        wait_until_caught_up(voters)
     *spare, needed = voters[: (len(voters) + 1) // 2]
     for server in spare:
         server.kill()

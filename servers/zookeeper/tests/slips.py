@@ -6,12 +6,11 @@ import contextlib
 import re
 import shlex
 import subprocess
-import urllib.request
 from pathlib import Path
 
 from client import OPEN, buffer, number, text
 from configured import Configured
-from harness import PASC, PATIENCE_SECONDS, argument_parser, free_ports, isolate, serving, verdict, wait_for
+from harness import PASC, PATIENCE_SECONDS, argument_parser, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 from resize import call, restart, shows
 
 NODE_EXISTS = -110
@@ -43,6 +42,8 @@ def ensemble(size=3, count=3):
             stack.callback(server.kill)
         stack.enter_context(serving(servers[:size]))
         create(servers[0], "/keep")
+        if size > 1:
+            wait_until_caught_up(servers[:size])
         yield servers, lines
         for server in servers:
             assert not server.process or has(server, "/keep") and not has(server, "/stray"), f"{server.name} has another tree"
@@ -110,7 +111,7 @@ def new_members_first():
         logged(second, "has never voted; waiting for replica1")
         restart(first, lines)
         wait_for("the new members", lambda: shows(second.wait(), lines))
-        wait_for("the observer to be ready", lambda: is_ready(last))
+        wait_for("the observer to be ready", last.is_ready)
 
 
 def short_file_at_first_start():
@@ -178,15 +179,11 @@ def replaced_leader():
         lines = [server.line() for server in members]
         for server in members:
             restart(server, lines)
-            wait_for(f"{server.name} to be ready", lambda server=server: is_ready(server))
+            wait_for(f"{server.name} to be ready", server.is_ready)
         wait_for("the new members", lambda: shows(members[0].wait(), lines))
+        wait_until_caught_up(members)
         leader.stop()
         create(members[-1], "/afterwards")
-
-
-def is_ready(server):
-    with contextlib.suppress(OSError), urllib.request.urlopen(f"http://{server.host}:{server.port + 1}/ready", timeout=5):
-        return True
 
 
 def main():

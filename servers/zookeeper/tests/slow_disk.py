@@ -10,7 +10,7 @@ import random
 import statistics
 import time
 
-from harness import PATIENCE_SECONDS, heading, isolate, row, serving, timing_verdict
+from harness import PATIENCE_SECONDS, heading, isolate, row, serving, timing_verdict, wait_until_caught_up
 from harness.faults import CLIENTS, PEERS, delay_syncs, intercept, separate, unplugged
 from harness.zookeeper import add_cluster, ensemble, leader
 from workload import Workload
@@ -40,6 +40,7 @@ def cut_off(server):
 
 def failover_ms(load, fault):
     """Takes the leader away, and returns the longest time in which no write was acknowledged."""
+    wait_until_caught_up(load.servers)
     victim = leader(load.servers, load.patience)
     start = time.monotonic()
     with fault(victim):

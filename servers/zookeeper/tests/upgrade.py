@@ -9,13 +9,14 @@ import re
 import signal
 import time
 
-from harness import PATIENCE_SECONDS, isolate, serving, verdict
+from harness import PATIENCE_SECONDS, isolate, serving, verdict, wait_until_caught_up
 from harness.released import add_release, release
 from harness.zookeeper import add_cluster, ensemble
 from workload import Workload
 
 
 def restart(server, load, how):
+    wait_until_caught_up(load.servers)
     server.stop(how)
     load.wait_for_writes([other for other in load.servers if other is not server])
     server.start()
