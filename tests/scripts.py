@@ -30,6 +30,7 @@ SHORT = {
         "tests/advice/follow.py certificates backups:restore_one_or_all directories:damaged_files directories:retired_process"
         " directories:process_returns_late handover:lost_state_alone handover:lost_state_of_member handover:two_histories"
         " versions:new_variable local dumps backups:second_restore backups:other_program backups:restore_repeated_by_mistake"
+        " members:member_down"
     ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": [
@@ -48,12 +49,12 @@ SHORT = {
         f"{SIMPLEKV}/order.py --rounds 3 --fields 3000 --set params.max_edit_bytes=500000",
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
-    "services": ["tests/services/members.py counter growth removal"],
+    "services": ["tests/services/members.py counter growth"],
     "ids": ["tests/services/slips.py wrong_id moving outvoted split_history half_lost replacements"],
     "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
     "guards": ["tests/services/deploys.py invariants reports waiting"],
     "restores": [
-        "tests/services/restores.py all_types bad_dumps versions corrected_program last_write only_one set_aside",
+        "tests/services/restores.py all_types bad_dumps versions corrected_program last_write set_aside",
         "tests/services/dump_flips.py --flips 30",
         "tests/services/damaged_dumps.py",
     ],

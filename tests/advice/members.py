@@ -30,7 +30,9 @@ def member_down():
         with notebook(3) as ((first, second, last), _):
             last.stop()
             command = ["members", CLUSTER, "remove", "--wait=3m"]
-            down = named(pasc(first, *command, "2", succeeds=False), r"first start or remove the members that are down.*: \D*(\d)")
+            message = first.pasc(*command, "2", code=2)
+            says(message, "no working majority")
+            down = named(message, r"first start or remove the members that are down.*: \D*(\d)")
             if starts:
                 last.start().wait()
                 pasc(first, *command, "2")

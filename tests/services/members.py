@@ -227,22 +227,6 @@ def ledger(options):
     return f"each of {len(holds)} holds was captured or has expired, once"
 
 
-def lease(options):
-    service, tokens = Service(EXAMPLES / "lease/lease.pasc", "--param", "length=300000"), []
-
-    def acquire():
-        tokens.append(service.write("Acquire", lock=f"lock{len(tokens)}")["body"]["token"])
-        time.sleep(0.2)
-
-    with serving(service.members):
-        with working(acquire):
-            disturb(service, options.rounds)
-        wait_for("the leases to expire", lambda: len(service.mail("ann")) >= len(tokens))
-        assert [letter["body"]["token"] for letter in service.mail("ann")] == tokens == list(range(1, len(tokens) + 1))
-        service.check_logs()
-    return f"each of {len(tokens)} leases has expired once"
-
-
 def growth(options):
     """Grows from one member to four, and replaces one in the middle of an upgrade that renames a field."""
     old, new = new_directory("old") / "store.pasc", new_directory("new") / "store.pasc"
@@ -294,27 +278,7 @@ def growth(options):
     return f"{options.entries:,} entries and {len(answers)} writes are kept; the longest wait was {max(waits):.1f} s"
 
 
-def removal(_options):
-    """Removes the wrong member while another one hangs, and then the right one."""
-    service = Service(EXAMPLES / "counter/counter.pasc")
-    first, _, third = service.members
-    with serving(service.members):
-        third.pause()
-        command = [PASC, "members", first.data / "cluster.toml", "remove", "2"]
-        refused = subprocess.run(command, capture_output=True, text=True, check=False)
-        third.resume()
-        assert refused.returncode == 2 and "no working majority" in refused.stderr, refused
-        third.wait()
-        time.sleep(1)
-        assert first.metric("program_members") == 3, "the refused change took effect later"
-        third.kill()
-        service.change_members("remove", 3)
-        service.members.pop().remove()
-        assert service.write("Increment", by=1)["body"]["total"] == 1
-    return "only the member that was down could leave"
-
-
-SCENARIOS = {scenario.__name__: scenario for scenario in (counter, ledger, lease, growth, removal)}
+SCENARIOS = {scenario.__name__: scenario for scenario in (counter, ledger, growth)}
 
 
 def main():

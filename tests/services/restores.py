@@ -203,8 +203,8 @@ def last_write(options):
             start(members)
 
 
-def only_one(options, binary=PASC):
-    """One member is loaded, and the others start empty. Later, both of those lose their disks in turn."""
+def load_only_one(binary):
+    """`binary` loads one member, and the others start empty. Later, both of those lose their disks in turn."""
     members = service(TOTAL, 3)
     first, *others = members
     for member in members:
@@ -232,8 +232,8 @@ def only_one(options, binary=PASC):
 
 
 def released_load(options):
-    """The same if `7fa589d` has loaded the member. Its own dumps are refused once a tool has rounded them."""
-    only_one(options, options.old)
+    """A service that `7fa589d` has loaded keeps its data. That release's dumps are refused once a tool has rounded them."""
+    load_only_one(options.old)
     members = service(TOTAL, 1)
     members[0].binary = options.old
     with serving(members) as (member,):
@@ -255,7 +255,7 @@ def set_aside(options):
 
 
 def main():
-    every = (all_types, bad_dumps, versions, corrected_program, last_write, only_one, released_load, set_aside)
+    every = (all_types, bad_dumps, versions, corrected_program, last_write, released_load, set_aside)
     scenarios = {scenario.__name__: scenario for scenario in every}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)

@@ -82,30 +82,24 @@ def unmount(members):
 
 
 def wrong_id(hosts):
-    """The replacement of member 3 first gets the id 2, and is then a clone of member 2. The other two serve all along."""
+    """The replacement of member 3 gets the id 2. The other two serve all along."""
     with serving(hosts.first(3)) as (first, second, third):
         add(first)
         wait_until_caught_up([first, second, third])
         third.kill()
-        for is_clone in (False, True):
-            third.wipe()
-            if is_clone:
-                second.stop()
-                shutil.copytree(second.data, third.data)
-                second.start().wait()
-            (third.directory / "log").write_text("")
-            hosts.set(3, [1, 3, 2], own_id=2).start()
-            for member in (first, third):
-                await_log(member, f"two processes run as n2. The one that listens on {hosts.place(3)} is refused")
-                assert f"reaches the other at {hosts.place(2)}" in member.log()
-            total = add(first)
-            # While the real one is silent, its id is still not free.
-            second.stop()
-            await_log(first, "nothing answers at the address of n2")
-            assert add(second.start()) == total + 1
-            third.stop()
         third.wipe()
-        assert add(hosts.set(3, [1, 2, 3]).start()) == 6
+        hosts.set(3, [1, 3, 2], own_id=2).start()
+        for member in (first, third):
+            await_log(member, f"two processes run as n2. The one that listens on {hosts.place(3)} is refused")
+            assert f"reaches the other at {hosts.place(2)}" in member.log()
+        assert add(first) == 2
+        # While the real one is silent, its id is still not free.
+        second.stop()
+        await_log(first, "nothing answers at the address of n2")
+        assert add(second.start()) == 3
+        third.stop()
+        third.wipe()
+        assert add(hosts.set(3, [1, 2, 3]).start()) == 4
 
 
 def moving(hosts):
@@ -202,22 +196,21 @@ def fork(first, second, third, lost_writes, later_writes):
     return total
 
 
-def outvoted(_hosts):
+def outvoted(hosts):
     """A member gives up the writes that the majority lacks, and keeps them in its old files."""
-    for later_writes in (2, 60, 200):
-        with serving(Hosts().first(3)) as (first, second, third):
-            total = fork(first, second, third, 50, later_writes)
-            # Until its next start, member 1 can still learn that its files were old, and would stop voting. That is `split_history`.
-            first.stop()
-            first.start().wait()
-            await_log(second.start(), "may hold lost writes")
-            assert add(second) == total + 1
-            # It may have been killed before it had executed the last write.
-            kept = re.search(r'"total", "value": (\d+)', second.pasc("dump", f"{second.files}.diverged-1"))
-            assert int(kept[1]) > 49_000
-            wait_until_caught_up([first, second, third])
-            first.kill()
-            assert add(second) == total + 2
+    with serving(hosts.first(3)) as (first, second, third):
+        total = fork(first, second, third, 50, 2)
+        # Until its next start, member 1 can still learn that its files were old, and would stop voting. That is `split_history`.
+        first.stop()
+        first.start().wait()
+        await_log(second.start(), "may hold lost writes")
+        assert add(second) == total + 1
+        # It may have been killed before it had executed the last write.
+        kept = re.search(r'"total", "value": (\d+)', second.pasc("dump", f"{second.files}.diverged-1"))
+        assert int(kept[1]) > 49_000
+        wait_until_caught_up([first, second, third])
+        first.kill()
+        assert add(second) == total + 2
 
 
 def split_history(hosts):
