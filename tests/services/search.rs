@@ -1,6 +1,6 @@
 //! `pasc sim PROGRAM`: a service under faults and a careless operator.
 
-use crate::common::{Ran, content, file, folder, is_full, pasc, text};
+use crate::common::{Ran, content, file, folder, is_full, pasc, root, text};
 use serde_json::Value;
 
 const SHOP: &str =
@@ -128,8 +128,8 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
         ),
         (
             converting("on upgrade { total = -1 }"),
-            0,
-            "the invariant \"not negative\" would not hold",
+            1,
+            "the invariant \"not negative\" would not hold after the upgrade",
         ),
         (COUNTER.replace("+= m.by", "= -m.by"), 1, "total = -1\n"),
         (
@@ -290,6 +290,52 @@ fn letters_do_not_count_as_injected_faults() {
 fn a_member_can_die_while_its_rebuilt_state_waits_for_the_decision() {
     let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 650788";
     expect(&pasc(&Vec::from_iter(command.split(' '))), 0, "PASS");
+}
+
+#[test]
+fn every_story_says_what_it_must_reach_and_what_it_permits() {
+    for entry in std::fs::read_dir(root().join("tests/services/regressions")).unwrap() {
+        let path = entry.unwrap().path();
+        let file: toml::Table = std::fs::read_to_string(&path).unwrap().parse().unwrap();
+        let reach = file["story"].get("reach").and_then(toml::Value::as_table);
+        assert!(reach.is_some_and(|reach| !reach.is_empty()), "{path:?}");
+        assert!(file["story"].get("permit").is_some(), "{path:?}");
+    }
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn a_story_fails_if_it_misses_its_subject_or_needs_another_excuse() {
+    let folder = folder("stories");
+    let programs = text(&root().join("tests/services/programs"));
+    let story = content("tests/services/regressions/outvoted-member.toml")
+        .replace("../programs", &programs);
+    for (old, new, code, wanted) in [
+        (
+            "old_copies = 1",
+            "old_copies = 2",
+            1,
+            "must reach `old_copies = 2`, but the run counted 1",
+        ),
+        ("old_copies = 1", "old_copys = 1", 2, "`old_copies`"),
+        ("[\"old_copy\"]", "[]", 1, "does not permit `old_copy`"),
+        ("[\"old_copy\"]", "[\"bad_luck\"]", 2, "`destroyed_disks`"),
+    ] {
+        let changed = file(&folder, "story.toml", story.replace(old, new));
+        expect(&pasc(&["sim", "--replay", &changed]), code, wanted);
+    }
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn a_chart_shows_the_internal_messages_only_if_asked() {
+    let chart = |more: &str| shop(&format!("--faults none --nodes 3 --for 4s --chart -{more}")).out;
+    let plain = chart("");
+    assert!(
+        plain.contains("shop2 has its answer: call") && !plain.contains("Accept"),
+        "{plain}"
+    );
+    assert!(chart(" --chart-internals").contains("Accept"));
 }
 
 #[test]

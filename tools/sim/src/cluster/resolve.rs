@@ -33,10 +33,8 @@ impl Cluster {
             .iter()
             .position(is_server)
             .ok_or("the service has no Paxos server")?;
-        let message = Received {
-            kind,
-            ..Received::new(std::iter::once(&self.kinds[kind].program), "Accept")?
-        };
+        let mut message = Received::new(std::iter::once(&self.kinds[kind].program), "Accept")?;
+        message.kind = kind;
         let term = Some(self.place(&message, "ballot")?);
         self.leader = Some(LeaderOf { message, term });
         self.service = Some(service);

@@ -65,6 +65,17 @@ fn switch() -> Switch {
     }
 }
 
+#[test]
+fn the_manual_lists_every_excuse() {
+    let page = include_str!("../../../../../docs/reference/verdicts.md");
+    for excuse in Excuse::ALL {
+        assert!(
+            page.contains(&format!("\n| `{}` |", excuse.name())),
+            "{excuse:?}"
+        );
+    }
+}
+
 /// A run that is being written. It keeps the first finding.
 struct Run {
     judge: Judge<'static>,
