@@ -34,6 +34,7 @@ const COUNTS: &[(&str, &str)] = &[
     ("removals", "- - removed"),
     ("refused_removals", "- removals that were refused"),
     ("rejoins", "- members restored into their cluster"),
+    ("wrong_lists", "- starts with a wrong list of members"),
     ("time_resets", "- resets of the time"),
     ("backups", "- backups"),
     ("dumps", "- dumps"),
@@ -57,7 +58,7 @@ const COUNTS: &[(&str, &str)] = &[
         "crashes_with_unsynced_records",
         "crashes before a record was synced",
     ),
-    ("records_lost", "records lost in these crashes"),
+    ("records_lost", "unsynced records lost in these crashes"),
     ("refused_starts", "starts that a node refused"),
     ("refused_links", "connections that a node refused"),
     (
@@ -68,6 +69,7 @@ const COUNTS: &[(&str, &str)] = &[
     ("compactions", "compactions of a log"),
     ("refused", "damaged messages refused"),
     ("nowhere", "messages to unknown addresses"),
+    ("timers", "firings of the program's timers"),
     ("letters", "letters read from reliable mailboxes"),
     ("full_mailboxes", "calls refused for a full mailbox"),
     ("errors", "runtime errors in handlers"),
@@ -94,12 +96,9 @@ const COUNTS: &[(&str, &str)] = &[
 /// The first count that is a consequence, and not an injected fault.
 const FIRST_CONSEQUENCE: &str = "stopped";
 
-/// Each key with its label.
-pub(super) fn all() -> impl Iterator<Item = (&'static str, &'static str)> {
-    let excuses = Excuse::ALL
-        .iter()
-        .map(|excuse| (excuse.key(), excuse.label()));
-    COUNTS.iter().copied().chain(excuses)
+pub(super) fn keys() -> impl Iterator<Item = &'static str> {
+    let excuses = Excuse::ALL.iter().map(|excuse| excuse.key());
+    COUNTS.iter().map(|(key, _)| *key).chain(excuses)
 }
 
 /// The counts of one run or of many.
@@ -134,10 +133,10 @@ impl Counts<'_> {
             number => format!("  {label:<44} {number:>9}\n"),
         };
         let mut text = String::from_iter(COUNTS.iter().map(|(key, label)| row(key, label)));
-        let excuse_row = |excuse: &Excuse| row(excuse.key(), &format!("- {}", excuse.label()));
+        let excuse_row = |excuse: &Excuse| row(excuse.key(), &format!("- {}", excuse.name()));
         let excuses = String::from_iter(Excuse::ALL.iter().map(excuse_row));
         if !excuses.is_empty() {
-            text += &format!("  runs that needed an excuse for\n{excuses}");
+            text += &format!("  runs that needed an excuse:\n{excuses}");
         }
         text
     }

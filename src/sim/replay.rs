@@ -13,30 +13,66 @@ use pasc_console::report::{count, quoted, say};
 use pasc_sim::campaign::on_a_deep_stack;
 use pasc_sim::replay::{NOTHING, Replay};
 use pasc_sim::story::Story;
-use pasc_sim::{Cluster, Report, Schedule, Settings, Shrink, Violation, shrink};
+use pasc_sim::{Cluster, Report, Schedule, Settings, Shrink, Span, Violation, shrink};
 use pasc_traces::bounded::read_text;
 use pasc_traces::near::did_you_mean;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
 /// The tables of a replay file that [`Replay`] cannot hold.
-#[derive(Serialize, Deserialize)]
+#[derive(Serialize)]
 struct Appendix {
-    #[serde(default, skip_serializing_if = "ServiceArgs::is_empty")]
+    #[serde(skip_serializing_if = "ServiceArgs::is_empty")]
     service: ServiceArgs,
     /// Without one, the seed decides.
     story: Option<Story>,
 }
 
+/// A [`Replay`] with its [`Appendix`]. Reading both at once gives errors the right line.
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct ReplayFile {
+    cluster: String,
+    #[serde(default)]
+    set: Vec<String>,
+    expect: String,
+    #[serde(rename = "for")]
+    until: Option<Span>,
+    schedule: Schedule,
+    #[serde(default)]
+    service: ServiceArgs,
+    story: Option<Story>,
+}
+
 /// The error is a sentence.
 fn parse(text: &str) -> Result<(Replay, Appendix), String> {
-    let appendix = toml::from_str(text).map_err(|error| error.to_string())?;
-    let mut table: toml::Table = toml::from_str(text).map_err(|error| error.to_string())?;
-    let replay = match [table.remove("service"), table.remove("story")] {
-        [None, None] => Replay::parse(text),
-        _ => Replay::parse(&table.to_string()),
+    let table: toml::Table = toml::from_str(text).map_err(|error| error.to_string())?;
+    if table.contains_key("process") {
+        return Err("this is a cluster file, so leave out `--replay`".to_owned());
+    }
+    for key in ["reach", "permit"] {
+        let others = table.iter().filter(|(name, _)| *name != "story");
+        let mut tables = others
+            .filter_map(|(_, value)| value.as_table())
+            .chain([&table]);
+        if tables.any(|table| table.contains_key(key)) {
+            return Err(format!("`{key}` belongs in the table `[story]`"));
+        }
+    }
+    let file: ReplayFile = toml::from_str(text).map_err(|error| error.to_string())?;
+    file.schedule.check_numbers()?;
+    let replay = Replay {
+        cluster: file.cluster,
+        set: file.set,
+        expect: file.expect,
+        until: file.until,
+        schedule: file.schedule,
     };
-    Ok((replay?, appendix))
+    let appendix = Appendix {
+        service: file.service,
+        story: file.story,
+    };
+    Ok((replay, appendix))
 }
 
 /// What is left of a run, with a line for each step of its story.
@@ -171,7 +207,7 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
         ..Settings::default()
     };
     let story = story.unwrap_or_else(|| Story::draw(&cluster, replay.schedule.seed));
-    check_reach(&story).map_err(|error| Failed::in_file(path, error))?;
+    check_names(&replay.expect, &story).map_err(|error| Failed::in_file(path, error))?;
     let outcome = show(&cluster, args, (&replay.schedule, &story), settings)?;
     super::service::warn(&cluster);
     if !outcome.violations.is_empty() {
@@ -209,17 +245,20 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     Ok(code)
 }
 
-/// The error is a sentence.
-fn check_reach(story: &Story) -> Result<(), String> {
-    let keys = || counts::all().map(|(key, _)| key);
-    match story
-        .reach
-        .keys()
-        .find(|name| !keys().any(|key| key == *name))
-    {
+/// Refuses names that no run could match. The error is a sentence.
+fn check_names(expect: &str, story: &Story) -> Result<(), String> {
+    let results = Vec::from_iter(Violation::names().chain([NOTHING]));
+    if !results.contains(&expect) {
+        let results = results.join(", ");
+        return Err(format!(
+            "`expect` is `{expect}`, but must be one of: {results}"
+        ));
+    }
+    let is_unknown = |name: &&String| !counts::keys().any(|key| key == *name);
+    match story.reach.keys().find(is_unknown) {
         Some(name) => Err(format!(
-            "`story.reach` names `{name}`, which no run counts{}",
-            did_you_mean(name, keys())
+            "`story.reach` names `{name}`, which is not among the counts that `--json -` shows{}",
+            did_you_mean(name, counts::keys())
         )),
         None => Ok(()),
     }

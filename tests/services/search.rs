@@ -320,6 +320,14 @@ fn a_story_fails_if_it_misses_its_subject_or_needs_another_excuse() {
         ("old_copies = 1", "old_copys = 1", 2, "`old_copies`"),
         ("[\"old_copy\"]", "[]", 1, "does not permit `old_copy`"),
         ("[\"old_copy\"]", "[\"bad_luck\"]", 2, "`destroyed_disks`"),
+        ("\"nothing\"", "\"lost\"", 2, "must be one of: invariant"),
+        (
+            "[schedule]",
+            "[schedule]\npermit = []",
+            2,
+            "belongs in the table `[story]`",
+        ),
+        ("seed = 5", "sead = 5", 2, "| sead = 5"),
     ] {
         let changed = file(&folder, "story.toml", story.replace(old, new));
         expect(&pasc(&["sim", "--replay", &changed]), code, wanted);

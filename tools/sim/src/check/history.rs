@@ -111,6 +111,8 @@ impl Wrong {
     }
 }
 
+const MISCOMPILE: &str = "miscompile";
+
 /// A failed check.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Violation {
@@ -123,10 +125,31 @@ pub struct Violation {
 }
 
 impl Violation {
+    /// All that [`Violation::name`] can return.
+    #[doc(hidden)]
+    pub fn names() -> impl Iterator<Item = &'static str> {
+        use Wrong::*;
+        let all = [
+            Invariant,
+            Linearizability,
+            Kept,
+            Agreement,
+            Progress,
+            Confinement,
+            Recovery,
+            Errors,
+            Available,
+            Sessions,
+        ];
+        all.into_iter()
+            .map(|wrong| wrong.name())
+            .chain([MISCOMPILE])
+    }
+
     /// The name of its check in JSON and in replay files.
     pub fn name(&self) -> &'static str {
         match self.is_miscompile() {
-            true => "miscompile",
+            true => MISCOMPILE,
             false => self.wrong.name(),
         }
     }

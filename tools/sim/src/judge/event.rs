@@ -87,6 +87,7 @@ pub(crate) enum NodeEvent {
         has_failed_calls: bool,
         /// Since when its starts have waited for the peers, if they do.
         waits_since: Option<u64>,
+        /// Whether `--host-faults` has hit its code.
         is_victim: bool,
     },
     Failed(Failure, Flips),
@@ -108,7 +109,7 @@ pub(crate) enum Failure {
 pub(crate) struct Flips {
     /// Whether one may still be in the node that has failed.
     pub(crate) is_here: bool,
-    /// The node whose own code a campaign has hit.
+    /// The node whose own code `--host-faults` has hit.
     pub(crate) victim: Option<usize>,
 }
 

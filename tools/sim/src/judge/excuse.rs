@@ -5,12 +5,14 @@
 //! 1. An injected fault or an operator's choice has granted the excuse. No other event does, whatever a node says or does.
 //! 2. The story permits it.
 //! 3. The case is within the scope that the excuse describes. The rule checks that, in the file that the excuse names.
+//!
+//! A scope can depend on what the fault has led to, such as which members have recovered, or have accepted each other.
 
 use super::{Choice, Event, Fault};
 use serde::{Deserialize, Serialize};
 
 macro_rules! excuses {
-    ($($(#[doc = $doc:literal])+ $variant:ident = $name:literal, $label:literal;)+) => {
+    ($($(#[doc = $doc:literal])+ $variant:ident = $name:literal;)+) => {
         /// A loss or delay that is no violation.
         #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
         #[non_exhaustive]
@@ -31,11 +33,6 @@ macro_rules! excuses {
             pub fn key(self) -> &'static str {
                 match self { $(Excuse::$variant => concat!("excused_", $name),)+ }
             }
-
-            /// What it allows, in a few words.
-            pub fn label(self) -> &'static str {
-                match self { $(Excuse::$variant => $label,)+ }
-            }
         }
     };
 }
@@ -44,46 +41,46 @@ excuses! {
     /// **A loss.** Half of the members have lacked their data at once, and every disk that is known to hold a write is wiped, damaged,
     /// rolled back or removed from the service. That write and all later ones may be lost (`service/ledger.rs`). Also, a change that was
     /// waiting for the disk when a file was damaged need not be on that one disk (`nodes/durability.rs`).
-    DestroyedDisks = "destroyed_disks", "writes lost with all their disks";
+    DestroyedDisks = "destroyed_disks";
     /// **A loss.** The operator replaces the cluster with one from a backup, dump or directory, or with an empty one. All writes that
-    /// this source lacks are lost (`service/restores.rs`), and later slots are decided again (`nodes/agreement.rs`).
-    Restore = "restore", "writes undone by a restore";
+    /// this source lacks are lost (`service/restores.rs`), and each message that must agree may change once (`nodes/agreement.rs`).
+    Restore = "restore";
     /// **A loss.** A member that such a restore has not reached yet still belongs to the old cluster, and so does one that rejoins from a
     /// backup of the old cluster. Whatever they acknowledge is lost (`service/answers.rs`).
-    ReplacedCluster = "replaced_cluster", "answers of a cluster that was replaced";
+    ReplacedCluster = "replaced_cluster";
     /// **A loss.** An old copy of a member's disk is put back, and begins a second history. The writes of either history may leave the
-    /// service, but files that were set aside must still hold them (`service/old_copies.rs`).
-    OldCopy = "old_copy", "writes set aside after an old copy";
+    /// service, but a member that gives them up must set files aside that hold them (`service/old_copies.rs`).
+    OldCopy = "old_copy";
     /// **A loss.** A member starts with an empty disk, and with a short list that names only empty members. It cannot know that the
     /// service exists, and may found a second one, which other empty members may join. Whatever they acknowledge is lost. Such a member
     /// must stop answering 15 s after a majority of the real members has refused it (`service/strays.rs`).
-    SecondCluster = "second_cluster", "answers of a second cluster";
+    SecondCluster = "second_cluster";
     /// **A delay.** Half of the members have lost their data, or have not got it yet. The service may stay down until the operator
     /// restores it (`service/recovery.rs`).
-    LostMajority = "lost_majority", "outages until a restore: lost majority";
+    LostMajority = "lost_majority";
     /// **A delay.** After an old copy, members have different histories, and no majority serves either. The service may stay down until the
     /// operator restores it (`service/old_copies.rs`).
-    SplitHistories = "split_histories", "outages until a restore: two histories";
+    SplitHistories = "split_histories";
     /// **A delay.** A member whose data is destroyed, or which belongs to a second cluster, may stay out until the operator empties it
     /// (`service/recovery.rs`).
-    LostMember = "lost_member", "members that the operator had to empty";
+    LostMember = "lost_member";
     /// **A delay.** So many clocks are wrong that the service cannot know the time. Its time may be ahead, and timers may fire
     /// early or late (`service/clocks.rs`).
-    WrongClocks = "wrong_clocks", "wrong times from wrong clocks";
+    WrongClocks = "wrong_clocks";
     /// **A delay.** Faults have left no healthy majority that a client can reach, or one has begun or ended too recently. The deadlines of
     /// a cluster file count from then (`nodes/liveness.rs`).
-    Disturbance = "disturbance", "late answers during faults";
+    Disturbance = "disturbance";
     /// **A delay.** A fault has hit a new cluster before its first answer. The cluster may wait for all of its members
     /// (`nodes/liveness.rs`).
-    Founding = "founding", "new clusters that waited for a member";
+    Founding = "founding";
     /// **A delay.** A node that has lost power is unsure of its last votes, so an election may wait longer for the others
     /// (`nodes/liveness.rs`).
-    ElectionAfterPowerCut = "election_after_power_cut", "slow elections after a power cut";
+    ElectionAfterPowerCut = "election_after_power_cut";
     /// **A delay.** A node may fail to start while a fault makes its calls fail, and may then wait for its peers (`nodes/failures.rs`).
     /// A restore that refuses on such a node may have cleaned up its directory (`service/restores.rs`).
-    FailingNode = "failing_node", "starts refused on a failing node";
+    FailingNode = "failing_node";
     /// **A delay.** A node with a flipped bit may stop, and its handlers may fail (`nodes/failures.rs`).
-    FlippedBit = "flipped_bit", "stops after a flipped bit";
+    FlippedBit = "flipped_bit";
 }
 
 use Excuse::*;

@@ -3,7 +3,8 @@
 //! The judge knows the cluster's description and the [events](Event) so far, and nothing else. It cannot reach a node, a disk or a line of
 //! a log. If it needs to know what the disks hold, it asks a [`Question`], and the answer is the next event.
 //!
-//! Every loss or delay is a violation, unless an [`Excuse`] covers it. `excuse.rs` lists them all.
+//! A rule that finds a loss or a delay reports it, unless an [`Excuse`] covers it. `excuse.rs` lists them all. The *story* of a run, which
+//! is its list of faults and commands, may permit only some.
 //!
 //! | folder | judges |
 //! | --- | --- |

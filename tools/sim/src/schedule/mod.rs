@@ -247,7 +247,8 @@ impl Schedule {
 
     /// Whether a cluster file can ask for all numbers; those of a replay file may be anything. The error is
     /// a sentence.
-    pub(crate) fn check_numbers(&self) -> Result<(), String> {
+    #[doc(hidden)]
+    pub fn check_numbers(&self) -> Result<(), String> {
         if let Some(clock) = self.clocks.iter().find(|clock| !clock.can_be()) {
             return Err(format!(
                 "no clock can be {} microseconds ahead and {} ppm faster",

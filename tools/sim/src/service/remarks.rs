@@ -8,7 +8,8 @@ use std::sync::Mutex;
 #[derive(Default)]
 pub struct Remarks {
     texts: Mutex<BTreeSet<String>>,
-    activated: Mutex<BTreeSet<usize>>,
+    /// The versions that have taken over, or would have broken an invariant.
+    tested: Mutex<BTreeSet<usize>>,
 }
 
 impl Remarks {
@@ -17,18 +18,18 @@ impl Remarks {
         lock(&self.texts).insert(text);
     }
 
-    pub(crate) fn note_active(&self, version: usize) {
-        lock(&self.activated).insert(version);
+    pub(crate) fn note_tested(&self, version: usize) {
+        lock(&self.tested).insert(version);
     }
 }
 
 impl Service {
     /// A sentence for each remark of the runs so far.
     pub fn warnings(&self) -> Vec<String> {
-        let unused = (1..=self.upgrades).filter(|it| !lock(&self.remarks.activated).contains(it));
+        let unused = (1..=self.upgrades).filter(|it| !lock(&self.remarks.tested).contains(it));
         let unused = unused.map(|it| {
             format!(
-                "{} did not take over in any run, so it is untested",
+                "{} did not take over in any run, so it is untested; with an odd seed, its deploy begins within 20 simulated seconds",
                 self.versions[it].name
             )
         });

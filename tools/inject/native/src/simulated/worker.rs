@@ -183,7 +183,7 @@ fn run_seed(plan: &Plan, seed: u64, scenario: Scenario) -> Result<(), String> {
     if let Some((how, problem)) = problem {
         let problem = problem.lines().next().unwrap_or_default();
         return Err(format!(
-            "seed {seed} {how} without a fault in a host: {problem}"
+            "even without a flipped bit, seed {seed} {how}: {problem}"
         ));
     }
     with_worker(|it| it.plan_breakpoints(plan, seed, processor_time() - began));

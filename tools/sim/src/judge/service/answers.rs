@@ -1,8 +1,11 @@
 //! Every answer builds on all earlier ones, is what the program alone would have given, and leaves only once a majority has saved it.
+//!
+//! A loss shows in a later answer, and a run ends only once all members answer writes. An answer that a gateway gives by itself, such as
+//! `busy`, shows no state and promises no write.
 
 use super::history::ROOT;
 use super::ledger::Promise;
-use super::model::{Expected, Flaw, comparable_failure};
+use super::model::{Cause, Expected, Flaw, comparable_failure};
 use super::{Fate, ServiceJudge, Standing};
 use crate::check::history::Wrong;
 use crate::judge::{Answered, Context, Excuse, Finding, Nodes, Origin, Question, Ruling};
@@ -15,8 +18,8 @@ pub(super) struct Answers {
     pub(super) passed: u64,
     /// The ids of the calls without a key that were told that they have not run.
     turned_away: Vec<u64>,
-    /// The promise whose holders are being looked for, with its call if that must be found.
-    pending: Option<(Promise, Option<u64>)>,
+    /// The promise whose holders are being looked for, with the call and the number of disks that must have it.
+    pending: Option<(Promise, u64, usize)>,
 }
 
 impl ServiceJudge<'_> {
@@ -28,7 +31,7 @@ impl ServiceJudge<'_> {
     ) -> Ruling {
         let answer = answered.answer;
         let member = &mut self.roster.members[node];
-        if member.fate == Fate::Left {
+        if member.fate == Fate::Replaced {
             member.answered = context.now;
             if answered.origin.is_none() || context.excuses.claim(Excuse::ReplacedCluster) {
                 return Ok(());
@@ -63,7 +66,7 @@ impl ServiceJudge<'_> {
         let Some(origin) = &answered.origin else {
             return Ok(());
         };
-        self.change_history(origin.point, request.asked);
+        self.waive_for_other_history(origin.point, request.asked);
         self.check_restored(context, node, origin.point)?;
         self.ledger
             .check(
@@ -179,12 +182,15 @@ impl ServiceJudge<'_> {
             point,
             at: context.now,
             by: node,
-            // If the search finds no disk, no single one excuses the loss.
+            restarted: self
+                .roster
+                .nodes(|member| member.is_destroyed && !member.has_hidden_damage),
+            // This stays if the search finds the call nowhere. The write may then be lost only with the disks of all members.
             holders: self
                 .roster
                 .nodes(|member| member.standing == Standing::Member),
         };
-        // A call with a key is certain to be found, because it has its id twice.
+        // A call with a key is certain to be found: the key repeats the id, so the end of a sector cannot split both.
         let own = self
             .history
             .calls(point)
@@ -192,28 +198,21 @@ impl ServiceJudge<'_> {
         let mut earlier = self.history.ancestry(point);
         match own.or_else(|| earlier.find_map(|point| self.history.calls(point).next())) {
             Some(call) => {
-                let enough = own.map_or(0, |_| self.quorum());
-                self.answers.pending = Some((promise, own));
+                let enough = own.map_or(0, |_| self.roster.quorum(request.asked));
+                self.answers.pending = Some((promise, call, enough));
                 context.ask(Question::Holders { call, enough });
             }
             None => self.ledger.add(promise),
         }
     }
 
-    /// How many disks must hold a write.
-    fn quorum(&self) -> usize {
-        self.roster.fewest / 2 + 1
-    }
-
     pub(super) fn take_holders(&mut self, context: &Context, holders: Nodes) -> Ruling {
-        let Some((mut promise, call)) = self.answers.pending.take() else {
+        let Some((mut promise, call, needed)) = self.answers.pending.take() else {
             return Ok(());
         };
         // A disk may have been destroyed since it saved the call.
         let saved = holders | self.roster.nodes(|member| member.is_destroyed);
-        if let Some(call) = call
-            && (saved.count_ones() as usize) < self.quorum()
-        {
+        if (saved.count_ones() as usize) < needed {
             let text = format!(
                 "{} answers before a majority of the disks has {}",
                 context.name(promise.by),
@@ -270,9 +269,12 @@ impl ServiceJudge<'_> {
 
     pub(super) fn explain_flaw(&self, flaw: Flaw) -> Finding {
         match flaw {
-            Flaw::Invariant { name, call, state } => {
-                let other = "a start, an upgrade, a timer or a message to itself";
-                let cause = call.map_or(other.to_owned(), |id| self.describe(id));
+            Flaw::Invariant { name, cause, state } => {
+                let cause = match cause {
+                    Cause::Call(id) => self.describe(id),
+                    Cause::Version(version) => format!("{version} has taken over"),
+                    Cause::Other => "`on start`, a timer or a message to itself".to_owned(),
+                };
                 let text = format!("the invariant \"{name}\" does not hold after {cause}\n{state}");
                 violation(Wrong::Invariant, text)
             }

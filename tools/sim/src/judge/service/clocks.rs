@@ -61,11 +61,12 @@ impl Clocks {
 
 impl ServiceJudge<'_> {
     fn may_miss_timers(&self, context: &mut Context) -> bool {
-        self.clocks.have_lost_time(self.roster.fewest) && context.excuses.claim(Excuse::WrongClocks)
+        self.clocks.have_lost_time(self.roster.fewest())
+            && context.excuses.claim(Excuse::WrongClocks)
     }
 
     fn may_be_ahead(&self, context: &mut Context) -> bool {
-        let members = self.roster.fewest;
+        let members = self.roster.fewest();
         (2 * self.clocks.most_wrong_at_once >= members || self.clocks.have_lost_time(members))
             && context.excuses.claim(Excuse::WrongClocks)
     }

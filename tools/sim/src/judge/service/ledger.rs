@@ -13,6 +13,8 @@ pub(super) struct Promise {
     pub(super) at: u64,
     pub(super) by: usize,
     pub(super) holders: Nodes,
+    /// The members that had not recovered from a fault then, but had restarted since. That fault cannot have destroyed this write.
+    pub(super) restarted: Nodes,
 }
 
 impl Promise {
@@ -27,7 +29,7 @@ impl Promise {
 pub(super) struct Ledger {
     /// Each builds on the one before.
     promises: Vec<Promise>,
-    /// The last promise of each waiver that no answer has made use of yet.
+    /// The first and the last promise of each waiver that no answer has made use of yet.
     waived: Vec<(Promise, Excuse)>,
 }
 
@@ -37,7 +39,7 @@ impl Ledger {
         self.promises.last().map_or(ROOT, |promise| promise.point)
     }
 
-    /// The same before this time.
+    /// The latest point that a caller has seen before this time.
     pub(super) fn tip_before(&self, time: u64) -> usize {
         let latest = self.promises.iter().rfind(|promise| promise.at < time);
         latest.map_or(ROOT, |promise| promise.point)
@@ -98,10 +100,16 @@ impl Ledger {
         }
     }
 
+    pub(super) fn note_damage(&mut self, node: usize) {
+        for promise in &mut self.promises {
+            promise.restarted &= !(1 << node);
+        }
+    }
+
     /// Waives the first write that only these members held, and all that builds on it.
     pub(super) fn waive_destroyed(&mut self, destroyed: Nodes) {
         self.waive(Excuse::DestroyedDisks, |promise| {
-            promise.holders & !destroyed == 0
+            promise.holders & (!destroyed | promise.restarted) == 0
         });
     }
 
@@ -112,8 +120,10 @@ impl Ledger {
 
     fn waive(&mut self, excuse: Excuse, is_first: impl Fn(&Promise) -> bool) {
         if let Some(first) = self.promises.iter().position(is_first) {
-            let last = self.promises.drain(first..).next_back();
-            self.waived.extend(last.map(|promise| (promise, excuse)));
+            let ends = [first, self.promises.len() - 1];
+            self.waived
+                .extend(ends.map(|index| (self.promises[index], excuse)));
+            self.promises.truncate(first);
         }
     }
 }

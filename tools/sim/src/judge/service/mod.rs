@@ -121,8 +121,13 @@ impl<'c> ServiceJudge<'c> {
             }
             _ => return,
         }
-        self.old_copies.note_damage(node);
+        self.note_damage(node);
         self.count_losses();
+    }
+
+    fn note_damage(&mut self, node: usize) {
+        self.ledger.note_damage(node);
+        self.old_copies.note_damage(node);
     }
 
     fn note_choice(&mut self, choice: Choice, now: u64) {
@@ -130,7 +135,7 @@ impl<'c> ServiceJudge<'c> {
         match choice {
             Choice::Erase(node) => {
                 self.roster.note_wipe(node);
-                self.old_copies.note_damage(node);
+                self.note_damage(node);
             }
             Choice::Admit(node) => self.roster.note_admission(node),
             Choice::Remove(node) => {
@@ -143,6 +148,7 @@ impl<'c> ServiceJudge<'c> {
             } => {
                 let is_of_old_cluster = is_from_backup && self.backup.is_outdated;
                 self.roster.note_rejoin(node, is_of_old_cluster);
+                self.note_damage(node);
             }
             Choice::ReplaceCluster { source, first } => {
                 return self.replace_cluster(source, first, now);
@@ -152,7 +158,7 @@ impl<'c> ServiceJudge<'c> {
         self.count_losses();
     }
 
-    /// Call this whenever a disk is destroyed, a member comes or goes, or a write is acknowledged.
+    /// Call this whenever a disk is destroyed, the operator begins to add or remove a member, or a write is acknowledged.
     fn count_losses(&mut self) {
         self.roster.check_majority();
         if self.roster.has_lost_majority {
@@ -261,9 +267,10 @@ impl<'c> ServiceJudge<'c> {
             && let Some(Flaw::Invariant { name, state, .. }) =
                 model.rehearse(&versions[deploy.version], &deploy.switch)
         {
+            self.service.remarks.note_tested(deploy.version);
             let version = &versions[deploy.version].name;
             let text = format!(
-                "the invariant \"{name}\" would not hold after the upgrade to {version}, so the members have aborted it\n{state}"
+                "the invariant \"{name}\" would not hold after the upgrade to {version}, so the members have aborted it; correct the migration, or change the invariant if the new data is right\n{state}"
             );
             return Err(violation(Wrong::Invariant, text));
         }

@@ -28,8 +28,7 @@ pub(super) type Expected = (Outcome, u64, Vec<u8>);
 pub(super) enum Flaw {
     Invariant {
         name: String,
-        /// The call that has broken it, if it was one.
-        call: Option<u64>,
+        cause: Cause,
         /// A line for each variable.
         state: String,
     },
@@ -37,6 +36,14 @@ pub(super) enum Flaw {
     RanTwice(u64),
     /// The service has done what the program alone cannot; a phrase.
     Impossible(String),
+}
+
+/// What has run before an invariant was checked.
+pub(super) enum Cause {
+    Call(u64),
+    /// The version with this name has taken over.
+    Version(String),
+    Other,
 }
 
 pub(super) struct Letter {
@@ -154,7 +161,10 @@ impl Model {
             let generation = Order::parse(order).ok()?.0.now.generation;
             Some((generation, (before.get(&generation)?.0, order.to_vec())))
         }));
-        check_invariants(self.machine.insert(machine), None)
+        check_invariants(
+            self.machine.insert(machine),
+            Cause::Version(to.name.clone()),
+        )
     }
 
     /// Converts the state for another version, within the limits that the members have for that. Returns the broken invariant, if any.
@@ -172,7 +182,7 @@ impl Model {
         );
         let mut machine = rebuilt.ok()?;
         machine.set_limits(&switch.limits);
-        check_invariants(&mut machine, None).err()
+        check_invariants(&mut machine, Cause::Other).err()
     }
 
     fn apply(&mut self, step: &Step, point: &Point, service: &Service) -> Result<(), Flaw> {
@@ -220,9 +230,9 @@ impl Model {
                     .insert(order.now.generation, (due, output.to_vec()));
             }
         }
-        self.machine
-            .as_mut()
-            .map_or(Ok(()), |it| check_invariants(it, step.call))
+        self.machine.as_mut().map_or(Ok(()), |machine| {
+            check_invariants(machine, step.call.map_or(Cause::Other, Cause::Call))
+        })
     }
 
     /// Runs one step. A read changes nothing.
@@ -268,7 +278,7 @@ impl Model {
     }
 }
 
-fn check_invariants(machine: &mut Machine, call: Option<u64>) -> Result<(), Flaw> {
+fn check_invariants(machine: &mut Machine, cause: Cause) -> Result<(), Flaw> {
     for index in 0..machine.program().handlers.len() {
         if machine.program().handlers[index].kind == HandlerKind::Invariant
             && !machine.holds(HandlerId(index as u32)).map_err(impossible)?
@@ -278,7 +288,7 @@ fn check_invariants(machine: &mut Machine, call: Option<u64>) -> Result<(), Flaw
             let state = state.map(|state| crate::check::state_lines(machine.program(), &state));
             return Err(Flaw::Invariant {
                 name,
-                call,
+                cause,
                 state: state.unwrap_or_default(),
             });
         }

@@ -3,11 +3,13 @@
 //! A member on an old copy of its disk has forgotten its later votes. Together with a member that has missed those writes, it can form a
 //! majority that begins a second history. Neither can know better, so the service may go on with either history, on these terms:
 //!
-//! - It leaves the first history only for writes that were acknowledged between taking the copy and putting it back.
+//! - It leaves the first history only for writes that were acknowledged between taking the copy and putting it back, or up to
+//!   2 s later.
 //! - It returns to a history that it has left only once a majority has that history again. Until then, no member may answer from it.
 //! - A member that gives up acknowledged writes must first set files aside that hold them. Those must still exist when the run ends.
 //!
-//! So a write is gone for good only if no member with an intact disk knew it as decided, or if a later fault or restore takes these files.
+//! So a write is gone for good only if no member with an intact disk knew it as decided, or if a later fault damages that member's disk.
+//! The files are searched once the service has recovered, for the last lost call that has a key.
 
 use super::ServiceJudge;
 use super::history::ROOT;
@@ -25,7 +27,7 @@ pub(super) struct OldCopies {
     /// For each copy that has not begun a second history yet: when the writes that it lacks were acknowledged.
     gaps: Vec<Range<u64>>,
     /// The last acknowledged point of each history that the service has left.
-    left: Vec<usize>,
+    abandoned: Vec<usize>,
     /// Each member that has given up its history, with the point that it had reached there.
     given_up: Vec<(usize, usize)>,
     /// The member and the call that the files which were set aside are being searched for.
@@ -45,7 +47,7 @@ impl OldCopies {
 
 impl ServiceJudge<'_> {
     /// An answer comes from this point. If the service may change to that history now, waives the writes that it lacks.
-    pub(super) fn change_history(&mut self, point: usize, asked: u64) {
+    pub(super) fn waive_for_other_history(&mut self, point: usize, asked: u64) {
         let Some(broken) = self.ledger.first_broken(&self.history, point, asked) else {
             return;
         };
@@ -58,7 +60,7 @@ impl ServiceJudge<'_> {
             return;
         }
         self.ledger.waive_since(Excuse::OldCopy, broken.at);
-        self.old_copies.left.push(tip);
+        self.old_copies.abandoned.push(tip);
     }
 
     /// Whether a point belongs to a history that the service has left for that of `tip`, and a majority has that history again.
@@ -72,19 +74,21 @@ impl ServiceJudge<'_> {
         let holders = self
             .roster
             .nodes(|member| history.includes(member.point, branch));
-        let mut left = self.old_copies.left.iter();
-        left.any(|left| history.includes(*left, branch))
-            && 2 * holders.count_ones() as usize > self.roster.fewest
+        let mut abandoned = self.old_copies.abandoned.iter();
+        abandoned.any(|end| history.includes(*end, branch))
+            && 2 * holders.count_ones() as usize > self.roster.fewest()
     }
 
     /// A member's replica has got to a point.
     pub(super) fn note_move(&mut self, node: usize, to: usize) {
         let member = &mut self.roster.members[node];
-        // A member that drops its state by itself still has to account for it.
-        if to == ROOT {
+        let from = member.point;
+        // A crash may undo the latest steps. A member that goes back in any other way still has to account for them.
+        let has_restarted = std::mem::take(&mut member.is_loading) && to != ROOT;
+        if !has_restarted && to <= from && self.history.includes(from, to) {
             return;
         }
-        let from = std::mem::replace(&mut member.point, to);
+        member.point = to;
         if self.history.diverge(from, to) {
             self.old_copies.given_up.push((node, from));
         }
@@ -106,8 +110,8 @@ impl ServiceJudge<'_> {
         let history = &self.history;
         let tip = self.ledger.tip();
         let was_acknowledged = |point: &usize| {
-            let mut left = self.old_copies.left.iter();
-            left.any(|left| history.includes(*left, *point))
+            let mut abandoned = self.old_copies.abandoned.iter();
+            abandoned.any(|end| history.includes(*end, *point))
         };
         let is_lost = |call: &u64| {
             self.calls.get(call).is_some_and(|request| request.has_key)
@@ -142,7 +146,7 @@ impl ServiceJudge<'_> {
         let mut pairs = members
             .iter()
             .flat_map(|one| members.iter().map(move |other| (one, other)));
-        !self.old_copies.left.is_empty()
+        !self.old_copies.abandoned.is_empty()
             && members
                 .iter()
                 .all(|member| member.served.is_none_or(|sent| now > sent + SILENCE))

@@ -97,21 +97,31 @@ impl ServiceJudge<'_> {
             }
             (Order::Add(node), OrderEnd::Done { .. })
             | (Order::Add(node) | Order::Remove(node), OrderEnd::Pointless) => {
-                self.roster.members[node].standing = Standing::Member;
+                self.roster
+                    .set_standing(node, Standing::Member, context.now);
             }
-            (Order::Remove(node), OrderEnd::Done { .. }) => {
-                let standing = &mut self.roster.members[node].standing;
-                if *standing == Standing::Leaving {
-                    *standing = Standing::Outside;
-                }
-            }
-            (Order::Remove(node), OrderEnd::InDoubt) => self.orders.in_doubt |= 1 << node,
-            (Order::Remove(node), OrderEnd::Refused) if self.has_true_members() => {
-                self.orders.staying |= 1 << node & !self.orders.in_doubt;
-            }
+            (Order::Remove(node), end) => self.end_removal(node, end, context.now),
             _ => {}
         }
         Ok(())
+    }
+
+    fn end_removal(&mut self, node: usize, end: OrderEnd, now: u64) {
+        let is_certain = self.has_true_members() && self.orders.in_doubt & 1 << node == 0;
+        let standing = match end {
+            OrderEnd::Done { .. } => Standing::Outside,
+            OrderEnd::Refused if is_certain => {
+                self.orders.staying |= 1 << node;
+                Standing::Member
+            }
+            _ => {
+                self.orders.in_doubt |= 1 << node;
+                Standing::Leaving
+            }
+        };
+        if self.roster.members[node].standing == Standing::Leaving {
+            self.roster.set_standing(node, standing, now);
+        }
     }
 
     pub(super) fn check_members(
@@ -132,11 +142,11 @@ impl ServiceJudge<'_> {
             | roster.nodes(|member| {
                 member.has_had_data || member.is_destroyed || member.fate != Fate::Open
             });
-        let left =
+        let removed =
             before & !members & roster.nodes(|member| member.has_had_data && !member.is_destroyed);
         let first_name = |nodes: Nodes| context.name(nodes.trailing_zeros() as usize);
-        if left != 0 && 2 * (members & holders).count_ones() <= members.count_ones() {
-            let name = first_name(left);
+        if removed != 0 && 2 * (members & holders).count_ones() <= members.count_ones() {
+            let name = first_name(removed);
             let what =
                 format!("has removed {name}, although no majority of the others has the data");
             return Err(lie("members remove", &what));

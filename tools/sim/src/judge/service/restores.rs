@@ -51,7 +51,7 @@ pub(super) fn explain(command: &str, misfit: Misfit) -> Finding {
 }
 
 impl ServiceJudge<'_> {
-    /// Waives all promises, and promises all that the source has. That is as safe as the member `first`, until others have it.
+    /// Waives all promises, and promises all that the source has. So far, only the member `first` holds that.
     pub(super) fn replace_cluster(&mut self, source: Option<usize>, first: usize, now: u64) {
         let point = source.unwrap_or(ROOT);
         self.ledger.waive_since(Excuse::Restore, 0);
@@ -60,6 +60,7 @@ impl ServiceJudge<'_> {
             at: now,
             by: first,
             holders: 1 << first,
+            restarted: 0,
         });
         self.restore = Some((point, now));
         self.roster.note_replacement(source.is_some());

@@ -22,7 +22,7 @@ pub(crate) enum Fate {
     #[default]
     Open,
     /// It still belongs to the cluster that is being replaced.
-    Left,
+    Replaced,
     /// It belongs to the new cluster.
     Renewed,
 }
@@ -31,7 +31,7 @@ pub(crate) enum Fate {
 pub(crate) struct Member {
     pub(crate) standing: Standing,
     pub(crate) fate: Fate,
-    /// Whether a fault has destroyed data on its disk, and it has not recovered since.
+    /// Whether a fault has destroyed any data on its disk, and it has not recovered since.
     pub(crate) is_destroyed: bool,
     /// Whether it has answered no call since it got an empty disk.
     pub(crate) is_blank: bool,
@@ -51,11 +51,13 @@ pub(crate) struct Member {
     pub(super) awaits_data: bool,
     /// Whether it has given no answer since it was restored.
     pub(super) is_just_restored: bool,
+    /// Whether it has started, and its replica's state is not known yet.
+    pub(super) is_loading: bool,
     /// Where its replica was last, unless its data has been destroyed since.
     pub(super) point: usize,
     /// When it last answered any call.
     pub(super) answered: u64,
-    /// When the latest write was sent that it has answered since its start.
+    /// Among the calls with a key that it has answered since its start: when the latest was sent.
     pub(super) served: Option<u64>,
 }
 
@@ -63,10 +65,14 @@ pub(crate) struct Roster {
     pub(crate) members: [Member; MAX_MEMBERS],
     /// The length of the right list of members.
     pub(crate) listed: usize,
-    /// Whether half of the members have lacked their data at once, so that only a restore can help.
+    /// Whether half of the members have lacked their data at once, at any time since the last restore.
     pub(crate) has_lost_majority: bool,
-    /// No cluster in this run can have had fewer members.
-    pub(super) fewest: usize,
+    /// The fewest members that the cluster can have had after a removal.
+    fewest: usize,
+    /// The shortest list with which members may have founded a cluster.
+    pub(super) shortest_list: usize,
+    /// When the operator last learned of a change of members.
+    changed: u64,
     /// Whether the latest restore of the cluster has brought any data.
     has_source: bool,
 }
@@ -85,6 +91,8 @@ impl Roster {
             listed: count,
             has_lost_majority: false,
             fewest: count,
+            shortest_list: MAX_MEMBERS,
+            changed: 0,
             has_source: false,
         }
     }
@@ -92,6 +100,36 @@ impl Roster {
     pub(super) fn nodes(&self, is_wanted: impl Fn(&Member) -> bool) -> Nodes {
         let wanted = (0..MAX_MEMBERS).filter(|node| is_wanted(&self.members[*node]));
         wanted.map(|node| 1 << node).sum()
+    }
+
+    /// How many members the cluster has for certain.
+    fn certain(&self) -> usize {
+        let members = self.nodes(|member| member.standing == Standing::Member);
+        (members.count_ones() as usize).clamp(1, self.shortest_list)
+    }
+
+    /// No cluster in this run can have had fewer members.
+    pub(super) fn fewest(&self) -> usize {
+        self.fewest.min(self.certain())
+    }
+
+    /// How many disks must hold a call that was first sent at this time.
+    pub(super) fn quorum(&self, asked: u64) -> usize {
+        let members = if asked > self.changed {
+            self.certain()
+        } else {
+            self.fewest()
+        };
+        members / 2 + 1
+    }
+
+    /// An order about a member has ended.
+    pub(super) fn set_standing(&mut self, node: usize, standing: Standing, now: u64) {
+        self.members[node].standing = standing;
+        self.changed = now;
+        if standing != Standing::Member {
+            self.fewest = self.fewest();
+        }
     }
 
     pub(crate) fn has_majority_with_data(&self) -> bool {
@@ -124,12 +162,13 @@ impl Roster {
     }
 
     pub(super) fn note_start(&mut self, node: usize, list: usize) {
-        self.note_list(list);
+        self.note_list(node, list);
         let member = &mut self.members[node];
         member.list = list;
         member.served = None;
         member.ready_since = None;
         member.has_hidden_damage = false;
+        member.is_loading = true;
     }
 
     pub(super) fn note_damage(&mut self, node: usize) {
@@ -158,13 +197,12 @@ impl Roster {
 
     pub(super) fn note_removal(&mut self, node: usize) {
         self.members[node].standing = Standing::Leaving;
-        self.fewest = self.fewest.saturating_sub(1).max(1);
     }
 
     pub(super) fn note_rejoin(&mut self, node: usize, is_of_old_cluster: bool) {
         self.members[node].is_just_restored = false;
         if is_of_old_cluster {
-            self.members[node].fate = Fate::Left;
+            self.members[node].fate = Fate::Replaced;
         }
         self.note_damage(node);
     }
@@ -174,7 +212,7 @@ impl Roster {
         self.has_lost_majority = false;
         for member in &mut self.members[..self.listed] {
             member.standing = Standing::Member;
-            member.fate = Fate::Left;
+            member.fate = Fate::Replaced;
             member.awaits_data = has_source;
             member.is_destroyed = false;
             member.is_just_restored = false;
@@ -225,6 +263,6 @@ impl Roster {
 impl Member {
     /// Whether it belongs to the one cluster that counts.
     pub(crate) fn is_in_cluster(&self) -> bool {
-        self.stray.is_none() && self.fate != Fate::Left
+        self.stray.is_none() && self.fate != Fate::Replaced
     }
 }

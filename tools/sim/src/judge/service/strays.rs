@@ -1,7 +1,9 @@
 //! The scope of [`SecondCluster`](crate::judge::Excuse::SecondCluster).
 //!
-//! A member is *stray* if it starts with a short list that names only empty members. It stops being stray when a member of the real cluster
-//! accepts it. If a majority of those refuses it instead, it has been told, and must stop answering.
+//! A member is *stray* if it starts with a short list that names only members which have answered nothing since they got an empty
+//! disk. It stops being stray when a member of the real cluster
+//! accepts it. If a majority of those refuses it instead, it has been told, and must stop answering. A node that is still to be
+//! added gets no such deadline, because the others refuse it in any case.
 
 use super::roster::{Roster, Standing};
 use crate::service::MAX_MEMBERS;
@@ -27,13 +29,18 @@ impl Stray {
 
 impl Roster {
     /// A member starts with a list of this length.
-    pub(super) fn note_list(&mut self, list: usize) {
+    pub(super) fn note_list(&mut self, node: usize, list: usize) {
         if list >= self.listed {
             return;
         }
+        // The list with which a restored member starts replaces that of its restore.
+        let is_restored = self.members[node].is_just_restored;
         let named = &mut self.members[..list];
-        if named.iter().all(|member| member.is_blank) {
-            self.fewest = self.fewest.min(list);
+        let are_empty = named.iter().all(|member| member.is_blank);
+        if are_empty || is_restored {
+            self.shortest_list = self.shortest_list.min(list);
+        }
+        if are_empty {
             for member in named {
                 member.stray.get_or_insert_default();
             }

@@ -9,7 +9,7 @@ const DONE: OrderEnd = OrderEnd::Done {
 
 impl Run {
     /// An order during which the log decides on these members, all of whom have the data.
-    fn order(&mut self, order: Order, members: Nodes, end: OrderEnd) {
+    pub(super) fn order(&mut self, order: Order, members: Nodes, end: OrderEnd) {
         self.command(CommandEvent::Orders(1, order));
         self.decide(members, members);
         self.command(CommandEvent::Ordered(1, end));

@@ -232,3 +232,49 @@ fn an_old_copy_excuses_no_write_from_before_it_was_taken_or_after_its_return() {
     run.read(2, START);
     run.fails(Wrong::Kept, LOST);
 }
+
+#[test]
+fn a_refused_removal_changes_no_majority() {
+    let mut run = Run::service();
+    for node in [1, 2] {
+        run.tell(Event::Choice(Choice::Remove(node)));
+        run.order(Order::Remove(node), 0b111, OrderEnd::Refused);
+    }
+    run.fault(2, Fault::Wipe);
+    assert!(!run.judge.service().unwrap().roster().has_lost_majority);
+    run.holders = 0b100;
+    run.write(0, START);
+    run.fails(Wrong::Kept, "before a majority of the disks");
+}
+
+#[test]
+fn a_new_member_raises_the_majority() {
+    let mut run = Run::service();
+    run.tell(Event::Choice(Choice::Admit(3)));
+    let point = run.write(0, START);
+    run.succeed(Order::Add(3), 0b1111);
+    run.passes_with(&[]);
+    run.write(0, point);
+    run.fails(Wrong::Kept, "before a majority of the disks");
+}
+
+#[test]
+fn damage_excuses_no_write_from_after_the_next_start() {
+    let mut run = Run::service();
+    for node in [0, 1] {
+        run.fault(node, Fault::Damage);
+        run.member(node, MemberEvent::Started(3));
+    }
+    run.write(0, START);
+    run.read(2, START);
+    run.fails(Wrong::Kept, LOST);
+}
+
+#[test]
+fn going_back_to_the_shared_history_does_not_hide_what_a_member_gives_up() {
+    let (mut run, [first, second]) = two_histories();
+    run.member(1, MemberEvent::Loaded(Some(first - 1)));
+    run.is_on_disk = false;
+    run.recover(second);
+    run.fails(Wrong::Kept, "n2 has given up acknowledged writes");
+}

@@ -38,7 +38,7 @@ fn fingerprint(program: &Program, message: &str) -> u64 {
 
 /// This many counters, each on a node of its own. `more` is the rest of the cluster file.
 fn counters(count: usize, more: &str) -> Cluster {
-    let process = format!("{{ name = 'counter', program = 'counter.pasc', count = {count} }}");
+    let process = format!("{{ name = 'n', program = 'counter.pasc', count = {count} }}");
     let file = format!("name = 'written'\nprocess = [{process}]\n{more}");
     let config = crate::parse(file.parse().unwrap()).unwrap();
     Cluster::new(config, vec![compile(COUNTER)]).unwrap()

@@ -10,7 +10,7 @@ const CLIENTS: &str = "
     [clients]
     count = 1
     operations = 2
-    to = ['@counter']
+    to = ['@n']
     operation = [{ kind = 'other', send = 'Tick', body = {} }]
     reply = { receive = 'Count' }
 ";

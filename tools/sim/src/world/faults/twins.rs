@@ -151,6 +151,8 @@ impl World<'_> {
         let is_accepted = own.check_callee(&answer, name, name).ok()?.is_ok() && is_welcome;
         if is_accepted {
             own.update(Some(&answer)).ok()?;
+        } else {
+            self.count("refused_links");
         }
         Some(is_accepted)
     }

@@ -138,7 +138,7 @@ impl World<'_> {
         self.record_messages();
         self.count_node_work();
         if self.service.is_some() && self.outcome.operations == 0 {
-            let why = "the run ended before any call was answered";
+            let why = "the run ended before any call was answered; it needs a longer `--for`";
             self.outcome.undecided.get_or_insert_with(|| why.to_owned());
         }
         self.report_final_history();

@@ -167,7 +167,7 @@ impl<'c> Atlas<'c> {
         let identity = active.program.identity();
         let mut versions = self.service.versions.iter();
         let version = versions.position(|version| version.replicated.identity() == identity)?;
-        self.service.remarks.note_active(version);
+        self.service.remarks.note_tested(version);
         if parent != ROOT && version == self.versions[parent] {
             return Some(parent);
         }

@@ -186,8 +186,11 @@ impl<'c> World<'c> {
         member.waits_for = None;
         member.answers.clear();
         member.unacknowledged.clear();
-        let started = MemberEvent::Started(self.list_of(node));
-        self.report(judge::Event::Member(node, started));
+        let list = self.list_of(node);
+        if list != self.roster().listed {
+            self.count("wrong_lists");
+        }
+        self.report(judge::Event::Member(node, MemberEvent::Started(list)));
     }
 
     /// Two nodes have shown each other their identities.

@@ -2,7 +2,7 @@
 
 use super::World;
 use super::atlas::Arrival;
-use crate::judge::service::history::Switch;
+use crate::judge::service::history::{Change, Switch};
 use crate::judge::{Answered, Deploy, Event, MemberEvent, Origin, ServiceEvent};
 use crate::log::Sort;
 use crate::service::sample::refusal;
@@ -10,6 +10,7 @@ use pasc_core::header;
 use pasc_core::instance::Instance;
 use pasc_host::control::{Control, HOST};
 use pasc_host::machine::Machine;
+use pasc_host::timers::Timers;
 use pasc_inject::framework::watch;
 use pasc_service::calls::{Answer, Outcome};
 use pasc_vm::process::{Batch, Outputs};
@@ -70,6 +71,10 @@ impl World<'_> {
 
     pub(super) fn report_new_points(&mut self) {
         for point in std::mem::take(&mut self.served_mut().atlas.new_points) {
+            if let Change::Steps(steps) = &point.change {
+                let firings = steps.iter().filter(|step| Timers::is_order(&step.input));
+                firings.for_each(|_| self.count("timers"));
+            }
             self.report(Event::Service(ServiceEvent::Reached(point)));
         }
     }

@@ -193,7 +193,7 @@ impl World<'_> {
             self.served_mut().restorations.push(restoration);
         } else if !restoration.rejoins() {
             for node in 0..self.roster().listed {
-                if self.roster().members[node].fate == Fate::Left {
+                if self.roster().members[node].fate == Fate::Replaced {
                     self.empty_member(node);
                 }
             }

@@ -54,7 +54,7 @@ impl World<'_> {
 
     /// A worker acknowledges what it has read, unless that comes from a cluster that is being replaced.
     pub(super) fn note_letters(&mut self, node: usize, owner: &str, answer: &Answer) {
-        if self.roster().members[node].fate != Fate::Left
+        if self.roster().members[node].fate != Fate::Replaced
             && let Some(mail) = Mail::parse(answer.body)
             && let Some(last) = mail.letters.last()
         {
