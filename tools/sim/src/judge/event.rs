@@ -184,6 +184,8 @@ pub(crate) enum MemberEvent<'e> {
     Forked,
     /// Its node tells a process that it has never voted.
     Founds(usize),
+    /// Its Paxos server promises or accepts, and knows this many slots as decided.
+    Votes(u64),
     /// What it says when it is asked whether it is ready.
     Ready(bool),
     Answered(Answered<'e>),

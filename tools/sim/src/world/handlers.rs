@@ -200,6 +200,7 @@ impl World<'_> {
             self.follow_replica(self.cluster.node_of(member), hosted, results);
         } else if let Some(states) = self.site.states.as_ref().filter(|_| has_records) {
             lock(states).add(hosted.machine(), true);
+            self.watch_votes(member, hosted.machine(), results);
         }
         let every = self.cluster.config.checks.invariants_every;
         if self.hosts[member].handled.is_multiple_of(every.into()) {

@@ -3,7 +3,6 @@
 //! A loss shows in a later answer, and a run ends only once all members answer writes. An answer that a gateway gives by itself, such as
 //! `busy`, shows no state and promises no write.
 
-use super::history::ROOT;
 use super::ledger::Promise;
 use super::model::{Cause, Expected, Flaw, comparable_failure};
 use super::{Fate, ServiceJudge, Standing};
@@ -226,18 +225,6 @@ impl ServiceJudge<'_> {
         self.ledger.add(promise);
         self.count_losses();
         Ok(())
-    }
-
-    /// `Founding` tells a process that it has never voted. With a majority's data intact, that is false for a member that has lost its disk.
-    pub(super) fn check_founding(&self, context: &Context, node: usize, process: usize) -> Ruling {
-        let member = &self.roster.members[node];
-        let has_forgotten = member.is_blank && member.answered > 0 && member.stray.is_none();
-        if !has_forgotten || self.roster.has_lost_majority || self.ledger.tip() == ROOT {
-            return Ok(());
-        }
-        let address = context.cluster.address(process);
-        let text = format!("{address} has lost its votes, but may found the cluster again");
-        Err(violation(Wrong::Agreement, text))
     }
 
     fn explain_loss(

@@ -42,6 +42,8 @@ pub(crate) struct Point {
     pub(crate) at: u64,
     /// The latest wall time that a right clock could show then.
     pub(crate) wall_time: u64,
+    /// How many slots of the log have led here, or 0 if the change is no slot.
+    pub(crate) slots: u64,
     /// The index of the active version.
     pub(crate) version: usize,
 }
@@ -57,6 +59,7 @@ impl History {
             change: Change::Steps(Vec::new()),
             at: 0,
             wall_time: 0,
+            slots: 0,
             version: 0,
         };
         History { points: vec![root] }

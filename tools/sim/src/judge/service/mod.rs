@@ -2,7 +2,7 @@
 //!
 //! | rule | files |
 //! | --- | --- |
-//! | **Safety.** Every answer builds on all acknowledged writes, and is what the program alone would give. | `answers.rs`, `letters.rs`, `clocks.rs` |
+//! | **Safety.** Every answer builds on all acknowledged writes, and is what the program alone would give. | `answers.rs`, `letters.rs`, `clocks.rs`, `votes.rs` |
 //! | **Recovery.** Once the faults have ended, all members serve again in bounded time. | `recovery.rs` |
 //! | **Truth.** A command that succeeds has done what it says, one that refuses has changed nothing, and any other can be repeated. | `backups.rs`, `orders.rs`, `restores.rs` |
 //!
@@ -21,6 +21,7 @@ mod recovery;
 mod restores;
 mod roster;
 mod strays;
+mod votes;
 
 pub(crate) use recovery::Stage;
 pub(crate) use roster::{Fate, Roster, Standing};
@@ -47,6 +48,7 @@ pub(crate) struct ServiceJudge<'c> {
     letters: letters::Letters,
     clocks: clocks::Clocks,
     old_copies: old_copies::OldCopies,
+    votes: votes::Votes,
     backup: backups::Backup,
     orders: orders::Orders,
     /// The point from which the latest restore has continued, and when it began.
@@ -73,6 +75,7 @@ impl<'c> ServiceJudge<'c> {
             letters: letters::Letters::default(),
             clocks: clocks::Clocks::default(),
             old_copies: old_copies::OldCopies::default(),
+            votes: votes::Votes::default(),
             backup: backups::Backup::default(),
             orders: orders::Orders::new(members),
             restore: None,
@@ -114,7 +117,7 @@ impl<'c> ServiceJudge<'c> {
         self.clocks.note_fault(node, fault, now);
         match fault {
             Fault::Damage => self.roster.note_damage(node),
-            Fault::Wipe => self.roster.note_wipe(node),
+            Fault::Wipe => self.note_wipe(node),
             Fault::OldCopy { taken } => {
                 self.old_copies.note_copy(taken, now);
                 self.roster.note_damage(node);
@@ -123,6 +126,11 @@ impl<'c> ServiceJudge<'c> {
         }
         self.note_damage(node);
         self.count_losses();
+    }
+
+    fn note_wipe(&mut self, node: usize) {
+        self.roster.note_wipe(node);
+        self.note_lost_votes(node);
     }
 
     fn note_damage(&mut self, node: usize) {
@@ -134,7 +142,7 @@ impl<'c> ServiceJudge<'c> {
         self.clocks.note_choice(choice);
         match choice {
             Choice::Erase(node) => {
-                self.roster.note_wipe(node);
+                self.note_wipe(node);
                 self.note_damage(node);
             }
             Choice::Admit(node) => self.roster.note_admission(node),
@@ -189,6 +197,7 @@ impl<'c> ServiceJudge<'c> {
                 return Err(violation(Wrong::Agreement, text));
             }
             MemberEvent::Founds(process) => return self.check_founding(context, node, process),
+            MemberEvent::Votes(known) => return self.check_vote(context, node, known),
             MemberEvent::Ready(is_ready) => return self.check_readiness(context, node, is_ready),
             MemberEvent::Answered(answered) => return self.judge_answer(context, node, answered),
             MemberEvent::Restored => self.note_restored(node),

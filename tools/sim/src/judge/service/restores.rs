@@ -67,6 +67,7 @@ impl ServiceJudge<'_> {
         self.orders.note_replacement(self.roster.listed);
         self.backup.is_outdated = true;
         self.old_copies = Default::default();
+        self.votes = Default::default();
     }
 
     pub(super) fn note_restored(&mut self, node: usize) {

@@ -278,3 +278,21 @@ fn going_back_to_the_shared_history_does_not_hide_what_a_member_gives_up() {
     run.recover(second);
     run.fails(Wrong::Kept, "n2 has given up acknowledged writes");
 }
+
+#[test]
+fn a_member_that_has_lost_its_votes_first_learns_what_was_acknowledged() {
+    for (has_voted, missing) in [(false, 1), (true, 0), (true, 1)] {
+        let mut run = Run::service();
+        if has_voted {
+            run.member(0, MemberEvent::Votes(0));
+        }
+        let slots = run.write(0, START) as u64;
+        run.fault(0, Fault::Wipe);
+        run.member(0, MemberEvent::Votes(slots - missing));
+        if has_voted && missing > 0 {
+            run.fails(Wrong::Agreement, "knows only 1 of the 2 slots");
+        } else {
+            run.passes_with(&[]);
+        }
+    }
+}

@@ -183,6 +183,7 @@ impl Run {
             change,
             at: self.now,
             wall_time: self.now,
+            slots: self.totals.len() as u64,
             version: 0,
         }));
         self.totals.push(total);

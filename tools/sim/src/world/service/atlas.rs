@@ -141,7 +141,7 @@ impl<'c> Atlas<'c> {
     ) -> Result<usize, Misfit> {
         let (parent, time) = match (sample.advance, sample.built) {
             (_, Some((_, generator))) => {
-                return Ok(self.add(dumped, Change::Load(generator), self.versions[dumped], at));
+                return Ok(self.add(self.point(dumped, Change::Load(generator), at)));
             }
             (Advance::Executed(steps), _) => {
                 if has_call(&steps) && self.after_calls.contains_key(&sample.marks.position) {
@@ -172,7 +172,10 @@ impl<'c> Atlas<'c> {
             return Some(parent);
         }
         let change = Change::Switch(Switch::to(active, time).into());
-        Some(self.add(parent, change, version, at))
+        Some(self.add(Point {
+            version,
+            ..self.point(parent, change, at)
+        }))
     }
 
     /// Adds a state that no member has had before.
@@ -183,7 +186,10 @@ impl<'c> Atlas<'c> {
         let point = if steps.is_empty() {
             parent
         } else {
-            self.add(parent, Change::Steps(steps), self.versions[parent], at)
+            self.add(Point {
+                slots: marks.position[0],
+                ..self.point(parent, Change::Steps(steps), at)
+            })
         };
         self.by_digest.insert(marks.digest, point);
         if let Some(time) = marks.waits_since {
@@ -192,8 +198,8 @@ impl<'c> Atlas<'c> {
         point
     }
 
-    fn add(&mut self, parent: usize, change: Change, version: usize, at: u64) -> usize {
-        self.new_points.push(Point {
+    fn point(&self, parent: usize, change: Change, at: u64) -> Point {
+        Point {
             parent,
             change,
             at,
@@ -201,9 +207,14 @@ impl<'c> Atlas<'c> {
                 .latest_clock
                 .shows(at)
                 .saturating_add_signed(SERVICE_DATE),
-            version,
-        });
-        self.versions.push(version);
+            slots: 0,
+            version: self.versions[parent],
+        }
+    }
+
+    fn add(&mut self, point: Point) -> usize {
+        self.versions.push(point.version);
+        self.new_points.push(point);
         self.versions.len() - 1
     }
 }

@@ -1,11 +1,11 @@
-//! Tells the judge which states the replicas go through, and where they make their answers.
+//! Tells the judge which states the replicas go through, where they make their answers, and when a member begins to vote.
 
 use super::World;
 use super::atlas::Arrival;
 use crate::judge::service::history::{Change, Switch};
 use crate::judge::{Answered, Deploy, Event, MemberEvent, Origin, ServiceEvent};
 use crate::log::Sort;
-use crate::service::sample::refusal;
+use crate::service::sample::{number, refusal};
 use pasc_core::header;
 use pasc_core::instance::Instance;
 use pasc_host::control::{Control, HOST};
@@ -160,6 +160,35 @@ impl World<'_> {
             let given = service.describe_answer(answer.outcome, answer.fingerprint, answer.body);
             let text = format!("{} -> {given}", request.describe(service));
             self.at(gateway, Sort::Answered, text);
+        }
+    }
+
+    /// A process of a member has committed. Notices if it is a Paxos server that votes.
+    pub(in crate::world) fn watch_votes(
+        &mut self,
+        process: usize,
+        machine: &mut Machine,
+        results: &Batch,
+    ) {
+        let node = self.cluster.node_of(process);
+        let is_awaited = self
+            .judge
+            .service()
+            .is_some_and(|judge| judge.awaits_vote(node));
+        // Reading a state with a flipped bit would make its machine trap.
+        if !is_awaited || self.hosts[process].is_touched() || watch::victim() == Some(node) {
+            return;
+        }
+        let program = &self.cluster.kind_of(process).program;
+        let votes = ["Promise", "Accepted"].map(|name| {
+            let record = program.message_record(program.find_message(name)?)?;
+            Some(program.types.fingerprint(record))
+        });
+        let mut sent = Outputs::new(&results.frames).filter_map(header::fingerprint);
+        if sent.any(|fingerprint| votes.contains(&Some(fingerprint)))
+            && let Some(known) = number(machine, "decided")
+        {
+            self.report(Event::Member(node, MemberEvent::Votes(known)));
         }
     }
 
