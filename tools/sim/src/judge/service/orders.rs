@@ -78,11 +78,12 @@ impl ServiceJudge<'_> {
             return Ok(());
         };
         match (order, end) {
-            (Order::ResetTime, OrderEnd::Done { lead, .. }) if lead > TOLERANCE => {
-                if !may_succeed || !context.excuses.claim(Excuse::WrongClocks) {
-                    let what = "succeeds, but the service's time is still ahead of all clocks";
-                    return Err(lie("reset-time", what));
-                }
+            (Order::ResetTime, OrderEnd::Done { lead, .. })
+                if lead > TOLERANCE
+                    && !(may_succeed && context.excuses.claim(Excuse::WrongClocks)) =>
+            {
+                let what = "succeeds, but the service's time is still ahead of all clocks";
+                return Err(lie("reset-time", what));
             }
             (Order::Add(node) | Order::Remove(node), OrderEnd::Done { witness, .. })
                 if !may_succeed =>
