@@ -366,7 +366,7 @@ pub(crate) enum Question {
     Durable(usize, Record),
     /// Which sessions do the clients have, and which do these servers keep?
     Sessions(Vec<usize>),
-    /// Which data directories hold this call? The search may stop at recent writes once it has found `enough`.
+    /// Which data directories hold this call? If `enough` of them have it among their recent writes, older writes need not be read.
     Holders { call: u64, enough: usize },
     /// Do files that any member has set aside hold this call?
     SetAside(u64),

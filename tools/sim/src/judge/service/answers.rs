@@ -15,7 +15,7 @@ use pasc_service::calls::{Answer, Outcome};
 #[derive(Default)]
 pub(super) struct Answers {
     pub(super) passed: u64,
-    /// The ids of the calls without a key that were told that they have not run.
+    /// The ids of the calls without a key whose callers were told that they had not run.
     turned_away: Vec<u64>,
     /// The promise whose holders are being looked for, with the call and the number of disks that must have it.
     pending: Option<(Promise, u64, usize)>,

@@ -42,7 +42,7 @@ pub(crate) struct Point {
     pub(crate) at: u64,
     /// The latest wall time that a right clock could show then.
     pub(crate) wall_time: u64,
-    /// How many slots of the log have led here, or 0 if the change is no slot.
+    /// How many slots of the log led here, or 0 if the change did not come from a slot.
     pub(crate) slots: u64,
     /// The index of the active version.
     pub(crate) version: usize,

@@ -6,7 +6,7 @@ use super::history::{History, ROOT};
 use crate::judge::excuse::Excuses;
 use crate::judge::{Excuse, Nodes};
 
-/// An answer that has shown a point to a caller for the first time.
+/// The first answer that showed a caller this point of the history.
 #[derive(Clone, Copy)]
 pub(super) struct Promise {
     pub(super) point: usize,

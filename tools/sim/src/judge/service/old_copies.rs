@@ -104,8 +104,8 @@ impl ServiceJudge<'_> {
         }
     }
 
-    /// The latest call up to a point that was acknowledged, and has not run in the live history. Files with that call have the earlier
-    /// ones too. Only calls with a key count, because only those are certain to be found.
+    /// The last acknowledged call up to `point` that the live history lacks. Files that hold this call hold the earlier ones too.
+    /// Only calls with a key count, because only those are certain to be found.
     fn last_lost_call(&self, point: usize) -> Option<u64> {
         let history = &self.history;
         let tip = self.ledger.tip();

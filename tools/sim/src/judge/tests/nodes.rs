@@ -37,7 +37,7 @@ impl Run {
         self.tell(Event::Cluster(ClusterEvent::Poll(&history, vec![1])));
     }
 
-    /// Polls once a second until a violation, and returns how many seconds that has taken.
+    /// Polls once a second until there is a violation, and returns how many seconds that took.
     fn seconds_until_late(&mut self, has_begun: bool) -> Option<u64> {
         (1..60).find(|_| {
             self.wait(1);

@@ -38,7 +38,7 @@ pub(super) enum Arrival {
     Known,
     /// It is the first member to complete a switch.
     Switched,
-    /// It is the first member to abort the switch that would have run at this time.
+    /// It is the first member to abort a switch. The value is the time at which the switch would have run.
     Aborted(u64),
 }
 
