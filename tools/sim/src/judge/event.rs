@@ -65,6 +65,8 @@ pub(crate) enum Choice {
     Erase(usize),
     /// Gives a member a wrong list of members.
     WrongList,
+    /// Starts a member in an empty directory, or in the one that it has used before the present one. Both stay intact.
+    OtherDirectory { node: usize, is_empty: bool },
     /// Starts a node in order to add it.
     Admit(usize),
     /// Asks for the removal of a member.
@@ -163,6 +165,8 @@ pub(crate) enum ClusterEvent<'e> {
     Sessions(Vec<Value>, Vec<(usize, Value)>),
     /// A client repeats this operation, and no fault has been left since the given time.
     Repeats(&'e Done, u64),
+    /// The operator waits for this node, which is not ready.
+    Unready(usize),
     /// All faults are over, and nothing more happens.
     Standstill(&'e [Done]),
     /// The run is over. Its history is to be checked for lost writes.
@@ -186,6 +190,8 @@ pub(crate) enum MemberEvent<'e> {
     Founds(usize),
     /// Its Paxos server promises or accepts, and knows this many slots as decided.
     Votes(u64),
+    /// Its node gives up a working link to this node, for another address.
+    Abandons(usize),
     /// What it says when it is asked whether it is ready.
     Ready(bool),
     Answered(Answered<'e>),
@@ -341,6 +347,8 @@ pub(crate) enum Misfit {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Order {
     Add(usize),
+    /// The node does not listen at the address that was given.
+    MistypedAdd(usize),
     Remove(usize),
     ResetTime,
 }

@@ -107,7 +107,7 @@ fn granted_by(event: &Event) -> &'static [Excuse] {
             Choice::Erase(_) | Choice::Rejoin { .. } => &[DestroyedDisks, LostMajority, LostMember],
             Choice::WrongList => &[SecondCluster, LostMember],
             Choice::ReplaceCluster { .. } => &[Restore, ReplacedCluster],
-            Choice::Admit(_) | Choice::Remove(_) => &[],
+            Choice::OtherDirectory { .. } | Choice::Admit(_) | Choice::Remove(_) => &[],
         },
         _ => &[],
     }

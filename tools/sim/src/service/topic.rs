@@ -19,11 +19,13 @@ pub enum Topic {
     WrongLists,
     Members,
     Restores,
+    Directories,
+    Addresses,
 }
 
 impl Topic {
     /// Each with its name on the command line.
-    pub const ALL: [(&str, Topic); 17] = [
+    pub const ALL: [(&str, Topic); 19] = [
         ("restarts", Topic::Restarts),
         ("power_cuts", Topic::PowerCuts),
         ("interruptions", Topic::Interruptions),
@@ -41,5 +43,12 @@ impl Topic {
         ("wrong_lists", Topic::WrongLists),
         ("members", Topic::Members),
         ("restores", Topic::Restores),
+        ("directories", Topic::Directories),
+        ("addresses", Topic::Addresses),
     ];
+
+    /// Whether only `story/slips.rs` draws it.
+    pub(crate) fn is_slip(self) -> bool {
+        matches!(self, Topic::Directories | Topic::Addresses)
+    }
 }

@@ -14,7 +14,20 @@ pub enum Command {
     WrongList {
         members: usize,
     },
+    /// Restarts the members in turn with another `--data`. After the step's time, this many restart with the usual one.
+    OtherDirectory {
+        returning: usize,
+    },
     Add,
+    /// Adds the step's node with the address of the node `other`, or with one that nobody has. The right command follows.
+    MistypedAdd {
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        other: Option<usize>,
+    },
+    /// Gives a member a new address. Unless the operator `updates_lists`, the others keep the old one in their `--members`.
+    Move {
+        updates_lists: bool,
+    },
     Remove,
     ResetTime,
     /// Deletes the state of a member.
@@ -123,7 +136,10 @@ impl Command {
         match self {
             Command::Deploy { .. } => vec!["serve --force-rollback --bootstrap".to_owned()],
             Command::WrongList { .. } => vec!["serve --members --id".to_owned()],
-            Command::Add => vec!["members add --wait".to_owned()],
+            Command::OtherDirectory { .. } => vec!["serve --data".to_owned()],
+            Command::Add | Command::MistypedAdd { .. } | Command::Move { .. } => {
+                vec!["members add --wait".to_owned()]
+            }
             Command::Remove => vec!["members remove --wait".to_owned()],
             Command::ResetTime => vec!["reset-time --wait".to_owned()],
             Command::Fresh => vec!["up --fresh".to_owned()],
@@ -174,7 +190,18 @@ impl Command {
             Command::WrongList { members } => {
                 format!("runs {node} with a list of {members} for {lasts}")
             }
+            Command::OtherDirectory { returning } => format!(
+                "restarts the members in other directories, beginning with {node}, and after {lasts} up to {returning} in the usual ones"
+            ),
             Command::Add => "adds a member".to_owned(),
+            Command::MistypedAdd { other } => {
+                let owner = other.map_or("nobody", |other| &cluster.nodes[other]);
+                format!("adds {node} with the address of {owner}, and corrects that after {lasts}")
+            }
+            Command::Move { updates_lists } => {
+                let lists = if updates_lists { "updates" } else { "keeps" };
+                format!("moves {node} to another address, and {lists} the lists of the others")
+            }
             Command::Remove => format!("removes {node}"),
             Command::ResetTime => "resets the service's time".to_owned(),
             Command::Fresh => format!("deletes the state of {node}"),

@@ -103,8 +103,10 @@ impl Author<'_> {
             .members
             .unwrap_or(self.one_of([1, 1, 2, 3, 3, 3, 3, 4]));
         self.nodes.truncate(members);
+        let topics = service.topics.iter().copied();
+        let topics = Vec::from_iter(topics.filter(|topic| !topic.is_slip()));
         for _ in 0..self.random.between(2, 6) {
-            self.topics.extend(self.random.pick(&service.topics));
+            self.topics.extend(self.random.pick(&topics));
         }
         if service.upgrades > 0 && seed % 2 == 1 {
             let act = Act::Operator(Command::Deploy {
@@ -260,6 +262,7 @@ impl Author<'_> {
                 Act::Operator(Command::Add)
             }
             Topic::Restores => Act::Operator(self.restore_command()),
+            Topic::Directories | Topic::Addresses => return Vec::new(),
         };
         // A machine that is rebuilt is the likeliest to get a wrong list.
         if topic == Topic::WrongLists

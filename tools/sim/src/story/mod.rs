@@ -117,6 +117,11 @@ impl Story {
                         }),
                     ) => service.is_some_and(|it| version < it.versions.len()),
                     Act::Operator(Command::WrongList { members }) if members > nodes => false,
+                    Act::Operator(Command::MistypedAdd { other: Some(other) })
+                        if other >= nodes =>
+                    {
+                        false
+                    }
                     Act::Operator(_) | Act::OldCopy => service.is_some(),
                     Act::StaleFile { .. } => service.is_none(),
                     Act::WrongClock { seconds } => seconds.unsigned_abs() < 1 << 32,

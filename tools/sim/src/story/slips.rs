@@ -1,11 +1,12 @@
-//! Adds the operator's slips with machines to a story: a second process under a member's id, an old copy of a disk, and a new member
-//! whose machine is too small.
+//! Adds the operator's slips with machines to a story: a second process under a member's id, an old copy of a disk, a new member
+//! whose machine is too small, a mistyped address, a move, and another data directory.
 //!
 //! They have random numbers of their own, so the rest of a seed's story does not depend on them.
 
 use super::{Act, Command, Step, Story, Topic};
 use crate::cluster::Cluster;
 use crate::random::Random;
+use crate::service::MAX_MEMBERS;
 use pasc_host::Span;
 
 /// When slips begin in a service, in milliseconds.
@@ -40,8 +41,18 @@ impl Story {
         if is_service && topics.contains(&Topic::LostDisks) && slips.random.chance(0.3) {
             slips.add_old_copy();
         }
-        if is_service {
-            slips.shrink_new_members();
+        let Some(service) = &cluster.service else {
+            return;
+        };
+        slips.shrink_new_members();
+        let count = slips.random.between(2, 6);
+        let own = (0..count).filter_map(|_| slips.random.pick(&service.topics).copied());
+        let own = Vec::from_iter(own);
+        if own.contains(&Topic::Addresses) {
+            slips.add_addresses();
+        }
+        if own.contains(&Topic::Directories) {
+            slips.add_other_directory();
         }
     }
 }
@@ -90,13 +101,81 @@ impl Slips<'_> {
         }
     }
 
+    /// Most mistakes with addresses happen while a service grows, when the first members do not list the later ones.
+    fn add_addresses(&mut self) {
+        let mut at = self.random.between(3_000, self.window[1] / 2);
+        let mut count = self.story.members;
+        if count < MAX_MEMBERS && self.random.chance(0.6) {
+            let command = if self.random.chance(0.3) {
+                self.draw_mistake(count)
+            } else {
+                Command::Add
+            };
+            self.add(at, count, 4_000, Act::Operator(command));
+            count += 1;
+            at += self.random.between(4_000, 9_000);
+        }
+        for _ in 0..self.random.between(1, 2) {
+            let any = self.random.below(count as u64) as usize;
+            let node = *self.random.pick(&[any, count - 1]).unwrap_or(&any);
+            let command = if self.random.chance(0.6) {
+                self.draw_mistake(node)
+            } else {
+                let updates_lists = self.random.chance(0.5);
+                Command::Move { updates_lists }
+            };
+            let lasts = self.random.between(1_000, 8_000);
+            // The member may be down for the command, or any member may restart after it.
+            if self.random.chance(0.5) {
+                let (when, whom) = if self.random.chance(0.5) {
+                    (at - 100, node)
+                } else {
+                    (at + lasts, self.random.below(count as u64) as usize)
+                };
+                let down = self.random.between(100, 6_000);
+                self.add(when, whom, down, Act::Stop);
+            }
+            self.add(at, node, lasts, Act::Operator(command));
+            at += lasts + self.random.between(500, 4_000);
+        }
+    }
+
+    fn draw_mistake(&mut self, node: usize) -> Command {
+        let other = self.random.below(MAX_MEMBERS as u64) as usize;
+        let other = Some(other).filter(|other| *other != node);
+        Command::MistypedAdd { other }
+    }
+
+    /// This comes after the steps that destroy data or change the members. With those, no product could tell which directories count.
+    fn add_other_directory(&mut self) {
+        let (at, nodes) = self.draw_scene();
+        let interferes = |step: &&Step| match step.act {
+            Act::Operator(command) => !matches!(
+                command,
+                Command::Deploy { .. } | Command::Backup | Command::ResetTime
+            ),
+            Act::Wipe | Act::Damage { .. } | Act::OldCopy | Act::Twin { .. } => true,
+            _ => false,
+        };
+        let earlier = self.story.steps.iter().filter(interferes);
+        let ends = earlier.map(|step| (step.at.0 + step.lasts.0) / 1000 + 1);
+        let at = ends.fold(at, u64::max);
+        let some = self.random.between(1, MAX_MEMBERS as u64) as usize;
+        let returning = *self.random.pick(&[some, MAX_MEMBERS]).unwrap_or(&some);
+        let lasts = self.random.between(500, 8_000);
+        if let Some(&node) = nodes.first() {
+            let command = Command::OtherDirectory { returning };
+            self.add(at, node, lasts, Act::Operator(command));
+        }
+    }
+
     /// The operator may go on to remove an old member before the new one has the data.
     fn shrink_new_members(&mut self) {
         let steps = self.story.steps.iter();
         let additions = steps.filter(|it| it.act == Act::Operator(Command::Add));
         let mut times = Vec::from_iter(additions.map(|it| it.at.0 / 1000));
         times.sort_unstable();
-        for (node, at) in (self.story.members..crate::service::MAX_MEMBERS).zip(times) {
+        for (node, at) in (self.story.members..MAX_MEMBERS).zip(times) {
             if !self.random.chance(0.4) {
                 continue;
             }

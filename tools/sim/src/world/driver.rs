@@ -216,13 +216,16 @@ impl Driver for Wires<'_, '_> {
         &mut self,
         link: usize,
         peer: Peer,
-        _place: &str,
+        place: &str,
         _processes: &Processes,
     ) -> Result<(), Damaged> {
         let _scope = watch::enter_simulator();
         if link == self.ports.links.len() {
             self.ports.links.push(find_node(self.world.cluster, &peer));
-            self.ports.greets = true;
+        }
+        self.ports.greets = true;
+        if let Some(peer) = self.ports.links[link] {
+            self.world.dial(self.node, peer, place);
         }
         Ok(())
     }
@@ -230,8 +233,9 @@ impl Driver for Wires<'_, '_> {
     #[inline(never)]
     fn connector(&mut self, link: usize) -> Result<Connect, CopyFailure> {
         let _scope = watch::enter_simulator();
-        let connect =
-            self.ports.links[link].and_then(|source| self.world.connector(self.node, source));
+        let source = self.ports.links[link];
+        let source = source.filter(|source| self.world.links.leads_to(self.node, *source));
+        let connect = source.and_then(|source| self.world.connector(self.node, source));
         connect.ok_or_else(|| "its node is not connected".into())
     }
 

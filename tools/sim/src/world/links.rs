@@ -1,7 +1,10 @@
 //! The greetings on the links between nodes. They take no time; each core decides whether it accepts the other.
+//!
+//! A member of a service reaches whoever listens at the address that it was told. Nodes of a cluster file always have the right ones.
 
 use super::World;
 use crate::cluster::Cluster;
+use crate::judge::{Event, MemberEvent};
 use pasc_core::identity::Identity;
 use pasc_core::membership::Membership;
 use pasc_core::node::Reach;
@@ -25,6 +28,10 @@ pub(super) struct Links {
     changes: Vec<u32>,
     /// Whether a node runs a kind of process that faults can hit. The others play clients, which show no identity.
     servers: Vec<bool>,
+    /// Where each node listens.
+    addresses: Vec<String>,
+    /// The address that each link of a service connects to, by sender and receiver.
+    dialled: BTreeMap<[usize; 2], String>,
 }
 
 impl Links {
@@ -39,7 +46,12 @@ impl Links {
             .members
             .iter()
             .for_each(|it| servers[it.node] |= kinds.contains(&it.kind));
+        let address = |(node, name): (usize, &String)| {
+            cluster.config.nodes.place(node, name).unwrap_or_default()
+        };
         Links {
+            addresses: cluster.nodes.iter().enumerate().map(address).collect(),
+            dialled: BTreeMap::new(),
             all: BTreeMap::new(),
             changes: vec![0; cluster.nodes.len()],
             servers,
@@ -53,20 +65,72 @@ impl Links {
     pub(super) fn note_change(&mut self, node: usize) {
         self.changes[node] += 1;
     }
+
+    pub(super) fn address(&self, node: usize) -> &str {
+        &self.addresses[node]
+    }
+
+    /// The node must be down.
+    pub(super) fn set_address(&mut self, node: usize, address: String) {
+        self.addresses[node] = address;
+    }
+
+    /// The node that listens at the address that `from` has for `to`.
+    fn callee(&self, from: usize, to: usize) -> Option<usize> {
+        match self.dialled.get(&[from, to]) {
+            Some(address) => self.addresses.iter().position(|own| own == address),
+            None => Some(to),
+        }
+    }
+
+    pub(super) fn leads_to(&self, from: usize, to: usize) -> bool {
+        self.callee(from, to) == Some(to)
+    }
+
+    pub(super) fn has_wrong_address(&self, node: usize) -> bool {
+        (0..self.addresses.len()).any(|peer| !self.leads_to(node, peer))
+    }
 }
 
 impl World<'_> {
+    /// A node starts with links to these peers.
+    pub(super) fn dial_listed(&mut self, node: usize, peers: &[Option<usize>]) {
+        self.links.dialled.retain(|[from, _], _| *from != node);
+        for &peer in peers.iter().flatten() {
+            if let Some(address) = self.listed_address(node, peer) {
+                self.links.dialled.insert([node, peer], address);
+            }
+        }
+    }
+
+    /// A running node gives a link an address. If that is another one, the connections in both directions end.
+    pub(super) fn dial(&mut self, from: usize, to: usize, address: &str) {
+        let was_connected = self.reach(from, to) == Reach::Connected;
+        let before = self.links.dialled.insert([from, to], address.to_owned());
+        if before.is_some_and(|before| before != address) {
+            self.links.all.remove(&[from, to]);
+            self.links.all.remove(&[to, from]);
+            if was_connected {
+                self.report(Event::Member(from, MemberEvent::Abandons(to)));
+            }
+        }
+    }
+
     pub(super) fn greet_peers(&mut self, node: usize) {
         let links = self.nodes[node]
             .running
             .iter()
             .flat_map(|it| it.ports.links.iter().flatten());
         let due = links.copied().filter(|peer| {
-            self.can_talk(node, *peer)
+            let callee = self.links.callee(node, *peer);
+            callee.is_some_and(|callee| self.can_talk(node, callee))
                 && (self.needs_greeting([node, *peer]) || self.reach(node, *peer) == Reach::Refused)
         });
         for peer in Vec::from_iter(due.take(GREETINGS_PER_TICK)) {
-            self.greet(node, peer);
+            match self.links.callee(node, peer) {
+                Some(callee) if callee != peer => self.greet_wrong_node(node, peer, callee),
+                _ => self.greet(node, peer),
+            };
         }
     }
 
@@ -92,6 +156,9 @@ impl World<'_> {
         if !self.links.servers[from] || !self.links.servers[to] {
             return true;
         }
+        if !self.links.leads_to(from, to) {
+            return false;
+        }
         if self.nodes[from].life() == life && self.needs_greeting([from, to]) {
             self.greet(from, to);
         }
@@ -102,6 +169,11 @@ impl World<'_> {
     }
 
     pub(super) fn reach(&self, from: usize, to: usize) -> Reach {
+        match self.links.callee(from, to) {
+            Some(callee) if callee == to => {}
+            Some(callee) if self.can_talk(from, callee) => return Reach::Refused,
+            _ => return Reach::Down,
+        }
         match self
             .links
             .all
@@ -163,6 +235,28 @@ impl World<'_> {
         Some(())
     }
 
+    /// The link to the node `wanted` reaches the node `callee`. Both ends refuse it.
+    fn greet_wrong_node(&mut self, from: usize, wanted: usize, callee: usize) -> Option<()> {
+        let name = &self.cluster.nodes[wanted];
+        for node in [from, callee] {
+            self.drive(node, |core, wires| core.finish_start(wires))?;
+        }
+        let (caller, answer) = (self.identity_of(from)?, self.identity_of(callee)?);
+        self.count("refused_links");
+        self.drive(callee, |core, _| {
+            if let Err(why) = core.membership.check_caller(&caller, name)? {
+                core.membership.note_refused_caller(&caller.node, &why);
+            }
+            Ok(())
+        })?;
+        self.drive(from, |core, _| {
+            if let Err(why) = core.membership.check_callee(&answer, name, name)? {
+                core.membership.note_refusal(name, &why.to_string());
+            }
+            Ok(())
+        })
+    }
+
     /// Returns whether a node accepts a caller that names itself after the node `claimed`.
     pub(super) fn take_call(
         &mut self,
@@ -172,6 +266,7 @@ impl World<'_> {
     ) -> Option<bool> {
         let (name, place) = (&self.cluster.nodes[node], &self.cluster.nodes[claimed]);
         let answer = self.identity_of(claimed);
+        let answer = answer.filter(|_| self.links.leads_to(node, claimed));
         self.drive(node, |core, wires| {
             let own = &mut core.membership;
             let Err(why) = own.check_caller(caller, name)? else {

@@ -151,6 +151,7 @@ impl<'c> World<'c> {
     /// The node must be down.
     pub(super) fn replace_disk(&mut self, node: usize, disk: Disk) {
         self.nodes[node].computer().disk = disk;
+        self.forget_unused_directory(node);
         self.forget_epochs(node);
     }
 
@@ -171,6 +172,7 @@ impl<'c> World<'c> {
     }
 
     pub(super) fn start_node(&mut self, node: usize) -> Result<(), String> {
+        self.choose_directory(node);
         let (peers, has_asked) = (self.ask_peers(node)?, Cell::new(false));
         let ((settings, mut residents), os) = (self.settings_of(node)?, self.new_os(node));
         self.empty_stopped_processes(node, &os, &residents);
@@ -201,6 +203,7 @@ impl<'c> World<'c> {
         match started {
             Some(Ok(core)) if os.is_alive() => {
                 let ports = Ports::new(self.cluster, &settings, &residents);
+                self.dial_listed(node, &ports.links);
                 self.nodes[node].os = Some(os);
                 if has_asked.get() {
                     self.begin_late_healing(node);

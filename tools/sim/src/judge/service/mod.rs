@@ -145,6 +145,14 @@ impl<'c> ServiceJudge<'c> {
                 self.note_wipe(node);
                 self.note_damage(node);
             }
+            Choice::OtherDirectory { node, is_empty } => {
+                self.roster.note_other_directory(node, is_empty);
+                if is_empty {
+                    self.note_lost_votes(node);
+                } else {
+                    self.votes.note_former_directory(node);
+                }
+            }
             Choice::Admit(node) => self.roster.note_admission(node),
             Choice::Remove(node) => {
                 self.roster.note_removal(node);
@@ -198,6 +206,7 @@ impl<'c> ServiceJudge<'c> {
             }
             MemberEvent::Founds(process) => return self.check_founding(context, node, process),
             MemberEvent::Votes(known) => return self.check_vote(context, node, known),
+            MemberEvent::Abandons(peer) => return self.check_abandoned(context, node, peer),
             MemberEvent::Ready(is_ready) => return self.check_readiness(context, node, is_ready),
             MemberEvent::Answered(answered) => return self.judge_answer(context, node, answered),
             MemberEvent::Restored => self.note_restored(node),

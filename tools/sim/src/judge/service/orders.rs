@@ -1,7 +1,7 @@
 //! The operator's orders to the running service: `pasc members` and `pasc reset-time`.
 //!
 //! A command that succeeds must have seen the wanted state at some moment while it ran. A removal that was refused must never take
-//! effect, and none may take the data away.
+//! effect, and none may take the data away. No addition may succeed with a wrong address, or cut off a member that answers.
 
 use super::{Fate, ServiceJudge, Standing, lie};
 use crate::judge::{Context, Excuse, Nodes, Order, OrderEnd, Ruling};
@@ -60,6 +60,7 @@ impl ServiceJudge<'_> {
             *may_succeed |= !has_true_members
                 || match *order {
                     Order::Add(node) => members & 1 << node != 0,
+                    Order::MistypedAdd(_) => false,
                     Order::Remove(node) => members & 1 << node == 0,
                     // The command promises only the time of the members' clocks, whatever those say.
                     Order::ResetTime => self.clocks.wrong != 0,
@@ -85,6 +86,11 @@ impl ServiceJudge<'_> {
                 let what = "succeeds, but the service's time is still ahead of all clocks";
                 return Err(lie("reset-time", what));
             }
+            (Order::MistypedAdd(node), OrderEnd::Done { .. }) => {
+                let name = context.name(node);
+                let what = format!("succeeds with an address at which {name} does not listen");
+                return Err(lie("members add", &what));
+            }
             (Order::Add(node) | Order::Remove(node), OrderEnd::Done { witness, .. })
                 if !may_succeed =>
             {
@@ -105,6 +111,20 @@ impl ServiceJudge<'_> {
             _ => {}
         }
         Ok(())
+    }
+
+    /// A node has given up a working link to a peer.
+    pub(super) fn check_abandoned(&self, context: &Context, node: usize, peer: usize) -> Ruling {
+        let is_member = |node: usize| {
+            let member = &self.roster.members[node];
+            member.standing == Standing::Member && member.is_in_cluster()
+        };
+        if !self.has_true_members() || !is_member(node) || !is_member(peer) {
+            return Ok(());
+        }
+        let [name, moved] = [node, peer].map(|node| context.name(node));
+        let what = format!("has moved {moved}, although it answers {name} at its address");
+        Err(lie("members add", &what))
     }
 
     fn end_removal(&mut self, node: usize, end: OrderEnd, now: u64) {

@@ -52,6 +52,7 @@ impl ServiceJudge<'_> {
         }
         let since = *member.ready_since.get_or_insert(context.now);
         member.has_been_ready = true;
+        member.is_misplaced = false;
         if !member.has_hidden_damage && member.serves(since) {
             member.is_destroyed = false;
         }

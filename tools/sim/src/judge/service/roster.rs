@@ -35,6 +35,8 @@ pub(crate) struct Member {
     pub(crate) is_destroyed: bool,
     /// Whether it has answered no call since it got an empty disk.
     pub(crate) is_blank: bool,
+    /// Whether it runs in another directory than the one in which it was last ready.
+    pub(crate) is_misplaced: bool,
     /// Present if it may belong to a second cluster.
     pub(crate) stray: Option<Stray>,
     /// How many members its latest start was given.
@@ -136,6 +138,21 @@ impl Roster {
         !self.has_lost_majority && self.nodes(|member| member.awaits_data) == 0
     }
 
+    /// Whether all members are ready and have answered with their data, and none is joining or leaving.
+    pub(crate) fn is_whole(&self) -> bool {
+        let is_well = |node: usize| {
+            let member = &self.members[node];
+            match member.standing {
+                Standing::Outside => true,
+                Standing::Joining | Standing::Leaving => false,
+                Standing::Member => {
+                    self.is_sound(node) && member.ready_since.is_some() && member.served.is_some()
+                }
+            }
+        };
+        (0..MAX_MEMBERS).all(is_well)
+    }
+
     /// The nodes whose disks the service cannot count on.
     pub(super) fn without_disk(&self) -> Nodes {
         self.nodes(|member| member.is_destroyed || member.standing == Standing::Outside)
@@ -188,6 +205,15 @@ impl Roster {
             member.fate = Fate::Open;
         }
         self.note_damage(node);
+    }
+
+    /// A member has two directories, and now starts in the other one.
+    pub(super) fn note_other_directory(&mut self, node: usize, is_empty: bool) {
+        let member = &mut self.members[node];
+        member.is_misplaced = !member.is_misplaced;
+        member.is_blank = is_empty;
+        member.ready_since = None;
+        member.point = ROOT;
     }
 
     pub(super) fn note_admission(&mut self, node: usize) {

@@ -16,6 +16,15 @@ pub(super) struct Votes {
     owed: [u64; MAX_MEMBERS],
 }
 
+impl Votes {
+    /// A member cannot see from its former directory that it has voted elsewhere since. The others must not count its votes, and the
+    /// answers show whether they do.
+    pub(super) fn note_former_directory(&mut self, node: usize) {
+        self.has_voted[node] = true;
+        self.owed[node] = 0;
+    }
+}
+
 impl ServiceJudge<'_> {
     /// Whether the judge needs to hear of this member's next vote.
     pub(crate) fn awaits_vote(&self, node: usize) -> bool {

@@ -37,6 +37,24 @@ fn an_order_that_succeeds_has_taken_effect() {
 }
 
 #[test]
+fn an_addition_with_a_wrong_address_never_succeeds() {
+    let mut run = Run::service();
+    run.order(Order::MistypedAdd(1), 0b111, OrderEnd::Refused);
+    run.passes_with(&[]);
+    run.succeed(Order::MistypedAdd(1), 0b111);
+    run.fails(Wrong::Kept, "an address at which n2 does not listen");
+}
+
+#[test]
+fn a_node_keeps_its_working_links_to_members() {
+    let mut run = Run::service();
+    run.member(0, MemberEvent::Abandons(3));
+    run.passes_with(&[]);
+    run.member(0, MemberEvent::Abandons(1));
+    run.fails(Wrong::Kept, "has moved n2, although it answers n1");
+}
+
+#[test]
 fn a_removal_may_take_effect_after_a_timeout_but_not_after_a_refusal() {
     let mut run = Run::service();
     run.order(Order::Remove(0), 0b111, OrderEnd::InDoubt);

@@ -48,6 +48,19 @@ fn a_write_may_be_lost_only_with_all_its_disks() {
 }
 
 #[test]
+fn other_directories_excuse_no_loss() {
+    let mut run = Run::service();
+    run.write(0, START);
+    for is_empty in [true, false] {
+        for node in 0..3 {
+            run.tell(Event::Choice(Choice::OtherDirectory { node, is_empty }));
+        }
+    }
+    run.read(2, START);
+    run.fails(Wrong::Kept, LOST);
+}
+
+#[test]
 fn crashes_and_power_cuts_excuse_no_loss() {
     let mut run = Run::service();
     run.write(0, START);

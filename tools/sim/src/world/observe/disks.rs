@@ -87,7 +87,8 @@ impl World<'_> {
         let within = |reach| -> Nodes {
             let holds = |node: &usize| {
                 let disk = &self.nodes[*node].computer().disk;
-                disk.holds(DIRECTORY.as_ref(), &call.to_le_bytes(), reach)
+                let mut disks = [disk].into_iter().chain(self.unused_disk(*node));
+                disks.any(|disk| disk.holds(DIRECTORY.as_ref(), &call.to_le_bytes(), reach))
             };
             (0..MAX_MEMBERS).filter(holds).map(|node| 1 << node).sum()
         };

@@ -2,9 +2,11 @@
 //!
 //! The operator follows the manual's steps, but never asks whether now is a good time. It knows as much about the members as the judge.
 
+mod addresses;
 mod atlas;
 mod backups;
 mod callers;
+mod directories;
 mod operator;
 mod orders;
 mod recovery;
@@ -37,6 +39,8 @@ pub(super) struct Member {
     /// What its next start gets: a version, and a wrong number of members.
     version: usize,
     wrong_list: Option<usize>,
+    /// The former addresses that its list still has for members that have moved.
+    stale_addresses: [Option<String>; MAX_MEMBERS],
     /// The version that it has been started with, and its index, if that is an upgrade of the user's.
     upgrade: Option<(usize, Version)>,
     /// When it gets which version.
@@ -75,6 +79,7 @@ pub(super) struct Served<'c> {
     /// The restores that are unfinished. The operator works on the last.
     restorations: Vec<restores::Restoration>,
     orders: orders::Orders,
+    directories: directories::Directories,
 }
 
 impl<'c> Served<'c> {
@@ -92,6 +97,7 @@ impl<'c> Served<'c> {
             dump_point: ROOT,
             restorations: Vec::new(),
             orders: orders::Orders::new(story),
+            directories: Default::default(),
         }
     }
 

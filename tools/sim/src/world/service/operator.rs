@@ -61,6 +61,13 @@ impl World<'_> {
                     self.order_addition(node, lasts, interruption)?;
                 }
             }
+            Command::OtherDirectory { returning } => self.begin_tour(node, returning, lasts),
+            Command::MistypedAdd { other } => {
+                self.mistype_address(node, other, lasts, interruption)?
+            }
+            Command::Move { updates_lists } => {
+                self.move_member(node, updates_lists, lasts, interruption)?
+            }
             Command::Remove => self.order_removal(node, lasts, interruption)?,
             Command::ResetTime => self.order_time_reset(lasts, interruption)?,
             Command::Fresh => self.delete_state(node, interruption),
@@ -115,6 +122,7 @@ impl World<'_> {
     pub(super) fn continue_commands(&mut self) -> Result<(), String> {
         self.continue_backups()?;
         self.continue_restoration()?;
+        self.continue_tour();
         let now = self.time;
         for node in 0..MAX_MEMBERS {
             let member = &mut self.served_mut().members[node];

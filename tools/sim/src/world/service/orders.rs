@@ -18,6 +18,8 @@ use pasc_vm::process::Outputs;
 
 /// How long the operator lets a command try that must succeed, in microseconds.
 const WAIT: u64 = 30_000_000;
+/// The same for the command that corrects a mistyped one, while faults may still prevent it.
+const CORRECTION_WAIT: u64 = 10_000_000;
 
 pub(super) struct Orders {
     running: Vec<Running>,
@@ -35,6 +37,7 @@ struct Running {
     number: u64,
     /// The member that it is about.
     node: usize,
+    is_mistyped: bool,
     asking: Asking,
     begins: u64,
     questions: u32,
@@ -44,8 +47,12 @@ struct Running {
 impl Orders {
     pub(super) fn new(story: &Story) -> Orders {
         let mut acts = story.steps.iter().map(|step| &step.act);
-        let changes_members =
-            acts.any(|act| matches!(act, Act::Operator(Command::Add | Command::Remove)));
+        let changes_members = acts.any(|act| {
+            matches!(
+                act,
+                Act::Operator(Command::Add | Command::MistypedAdd { .. } | Command::Remove)
+            )
+        });
         Orders {
             running: Vec::new(),
             count: 0,
@@ -56,6 +63,12 @@ impl Orders {
 
     pub(super) fn is_running(&self) -> bool {
         !self.running.is_empty()
+    }
+
+    /// Whether a command is adding or removing this node.
+    pub(super) fn is_about(&self, node: usize) -> bool {
+        let mut all = self.running.iter();
+        all.any(|running| running.node == node && running.order != Order::ResetTime)
     }
 
     /// A restore makes a cluster of the first members.
@@ -87,16 +100,24 @@ impl World<'_> {
         wait: u64,
         interruption: Option<Interruption>,
     ) -> Result<(), String> {
-        let cluster = self.cluster;
-        let address = cluster.config.nodes.place(node, &cluster.nodes[node])?;
+        let address = self.links.address(node).to_owned();
+        self.order_addition_at(node, address, wait, interruption)
+    }
+
+    pub(super) fn order_addition_at(
+        &mut self,
+        node: usize,
+        address: String,
+        wait: u64,
+        interruption: Option<Interruption>,
+    ) -> Result<(), String> {
         let number = node as u8 + 1;
         self.give(Order::Add { number, address }, node, wait, interruption)
     }
 
     /// Repeats the command, unless it is still running.
     pub(super) fn insist_on_addition(&mut self, node: usize) -> Result<(), String> {
-        let mut all = self.served().orders.running.iter();
-        if all.any(|running| running.node == node && running.order != Order::ResetTime) {
+        if self.served().orders.is_about(node) {
             return Ok(());
         }
         self.order_addition(node, WAIT, None)
@@ -108,7 +129,9 @@ impl World<'_> {
         wait: u64,
         interruption: Option<Interruption>,
     ) -> Result<(), String> {
-        if self.roster().members[node].standing != Standing::Member {
+        let mut running = self.served().orders.running.iter();
+        let is_added = running.any(|it| it.node == node && matches!(it.order, Order::Add { .. }));
+        if is_added || self.roster().members[node].standing != Standing::Member {
             return Ok(());
         }
         self.report(judge::Event::Choice(Choice::Remove(node)));
@@ -135,7 +158,10 @@ impl World<'_> {
         let begins = self.time + order.delay();
         self.served_mut().orders.count += 1;
         let number = self.served().orders.count;
+        let is_mistyped =
+            matches!(&order, Order::Add { address, .. } if address != self.links.address(node));
         let subject = match order {
+            Order::Add { .. } if is_mistyped => judge::Order::MistypedAdd(node),
             Order::Add { .. } => judge::Order::Add(node),
             Order::Remove { .. } => judge::Order::Remove(node),
             Order::ResetTime => judge::Order::ResetTime,
@@ -151,6 +177,7 @@ impl World<'_> {
             order,
             number,
             node,
+            is_mistyped,
             asking,
             begins,
             questions: 0,
@@ -168,10 +195,13 @@ impl World<'_> {
 
     pub(in crate::world) fn continue_orders(&mut self) -> Result<(), String> {
         let mut left = Vec::new();
+        let mut to_correct = Vec::new();
         for mut running in std::mem::take(&mut self.served_mut().orders.running) {
             self.watch_members();
             if self.time < running.begins || !self.ask(&mut running)? {
                 left.push(running);
+            } else if running.is_mistyped {
+                to_correct.push(running.node);
             }
         }
         if !left.is_empty() {
@@ -180,7 +210,8 @@ impl World<'_> {
         let orders = &mut self.served_mut().orders;
         orders.is_asking = !left.is_empty();
         orders.running = left;
-        Ok(())
+        let mut to_correct = to_correct.into_iter();
+        to_correct.try_for_each(|node| self.order_addition(node, CORRECTION_WAIT, None))
     }
 
     /// Asks one gateway, and returns whether the command has ended.
@@ -269,8 +300,10 @@ impl World<'_> {
             Code::Undecided => OrderEnd::InDoubt,
             _ => OrderEnd::Refused,
         };
-        if let (Order::Remove { .. }, OrderEnd::Refused) = (&running.order, end) {
-            self.count("refused_removals");
+        match (&running.order, end) {
+            (Order::Remove { .. }, OrderEnd::Refused) => self.count("refused_removals"),
+            (Order::Add { .. }, OrderEnd::Refused) => self.count("refused_additions"),
+            _ => {}
         }
         self.report_end(running.number, end);
     }

@@ -24,8 +24,7 @@ impl World<'_> {
         }
         match self.service_judge().stage() {
             _ if self.over => {}
-            // Each order ends by itself.
-            Stage::Faults if !self.is_story_over() || self.served().orders.is_running() => {}
+            Stage::Faults if !self.is_story_over() || self.is_operator_busy() => {}
             Stage::Faults => self.end_faults(),
             Stage::Recovering { since, well } => {
                 self.report(Event::Service(ServiceEvent::Review));
@@ -42,12 +41,19 @@ impl World<'_> {
         Ok(())
     }
 
-    /// The operator takes back every member that it has removed, or has tried to.
+    /// Orders and restarts end by themselves.
+    fn is_operator_busy(&self) -> bool {
+        let served = self.served();
+        served.orders.is_running() || served.directories.is_touring()
+    }
+
+    /// The operator corrects `--data`, and takes back every member that it has removed, or has tried to.
     fn end_faults(&mut self) {
         self.net.calm();
         self.tell_operator("the faults have ended");
         self.served_mut().backups.clear();
         self.report(Event::Service(ServiceEvent::FaultsEnd));
+        self.correct_directories();
         for node in 0..self.roster().listed {
             if self.roster().members[node].standing != Standing::Member {
                 self.served_mut().members[node].must_join = true;
@@ -56,7 +62,7 @@ impl World<'_> {
         }
     }
 
-    /// Also restarts the members that are not ready and have a list from before the service grew.
+    /// Also restarts the members that are not ready and have a list from before the service grew, or from before a move.
     fn go_back(&mut self) {
         self.tell_operator("the operator goes back to the last version that served");
         let version = self.service_judge().active_version();
@@ -65,8 +71,12 @@ impl World<'_> {
             let known = &self.roster().members[node];
             let is_ready = known.ready_since.is_some();
             let has_short_list = (1..listed).contains(&known.list);
+            let has_missed_move = self.links.has_wrong_address(node);
             let member = &mut self.served_mut().members[node];
-            if member.version != version || has_short_list && !is_ready {
+            if !is_ready {
+                member.stale_addresses = Default::default();
+            }
+            if member.version != version || (has_short_list || has_missed_move) && !is_ready {
                 member.deploy = Some((0, version));
             }
             // A removal may have taken effect after the operator gave up on it.
