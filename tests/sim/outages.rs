@@ -184,6 +184,37 @@ fn acknowledged_writes_survive_group_commit_but_not_the_only_disk() {
 }
 
 #[test]
+fn the_operator_replaces_each_server_once_the_one_before_is_ready() {
+    let replaces = "faults.replacements=1";
+    let settings = [replaces, "process.s.params.unready_for=2000000"];
+    let ran = sim(PROBE, &settings, &["--log", "-"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let lines = ran.out.lines();
+    let lines = lines.filter(|line| line.ends_with("the operator replaces it"));
+    let times = Vec::from_iter(lines.map(|line| line[..12].trim().parse::<f64>().unwrap()));
+    assert_eq!(times.len(), 3);
+    assert!(times.windows(2).all(|pair| pair[1] - pair[0] >= 2.0));
+
+    let never = "process.s.params.unready_for=3600000000";
+    expect(PROBE, &[replaces, never], "s1 is not ready");
+    expect("tests/sim/register.toml", &[replaces], "but it is lost");
+}
+
+#[test]
+fn the_operator_replaces_nothing_while_the_servers_differ() {
+    let drains = ["faults.replacements=1", "faults.drain=true"];
+    for (variable, replaces) in [("s.unparsed", true), ("s.sessions", false)] {
+        let equal = format!("faults.drain_until_equal={variable}");
+        let ran = sim(PROBE, &[drains[0], drains[1], &equal], &[]);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+        assert_eq!(ran.err.contains("servers replaced in turn"), replaces);
+    }
+    let unknown = "faults.drain_until_equal=s.nothing";
+    expect(PROBE, &[drains[1], unknown], "has no `nothing`");
+    expect(PROBE, &[unknown], "needs `faults.drain = true`");
+}
+
+#[test]
 #[ignore = "second tier: slow"]
 fn client_bytes_are_split_at_every_point_and_keep_their_order() {
     let (split, careless) = ("network.split=0.7", "process.s.params.joins_pieces=false");

@@ -51,6 +51,15 @@ pub struct DiskFaults {
     /// What else that file has: parameters by the name of their process.
     #[doc(hidden)]
     pub stale_params: BTreeMap<String, BTreeMap<String, toml::Value>>,
+    /// An operator gives every server an empty disk, each as soon as the one before is ready.
+    #[doc(hidden)]
+    pub replacements: Range<u32>,
+    /// Whether the clients get no answers meanwhile.
+    #[doc(hidden)]
+    pub drain: bool,
+    /// A variable, as `PROCESS.VARIABLE`, that must be equal on all servers before the first is replaced.
+    #[doc(hidden)]
+    pub drain_until_equal: Option<String>,
 }
 
 impl Default for DiskFaults {
@@ -66,6 +75,9 @@ impl Default for DiskFaults {
             interruptions: Range::One(0),
             stale_files: Range::One(0),
             stale_params: BTreeMap::new(),
+            replacements: Range::One(0),
+            drain: false,
+            drain_until_equal: None,
         }
     }
 }
@@ -76,7 +88,7 @@ impl DiskFaults {
         self.counts().iter().any(|(_, count)| count.ends()[1] > 0)
     }
 
-    fn counts(&self) -> [(&'static str, Range<u32>); 8] {
+    fn counts(&self) -> [(&'static str, Range<u32>); 9] {
         [
             ("power_cuts", self.power_cuts),
             ("damaged_disks", self.damaged_disks),
@@ -86,6 +98,7 @@ impl DiskFaults {
             ("memory_shortages", self.memory_shortages),
             ("interruptions", self.interruptions),
             ("stale_files", self.stale_files),
+            ("replacements", self.replacements),
         ]
     }
 }
@@ -109,6 +122,9 @@ impl Additions {
             return Err(format!(
                 "`faults.stale_params`: there is no process `{name}`"
             ));
+        }
+        if self.faults.drain_until_equal.is_some() && !self.faults.drain {
+            return Err("`faults.drain_until_equal` needs `faults.drain = true`".to_owned());
         }
         match &self.http {
             Some(http) => http.check(config).map_err(|why| format!("[http]: {why}")),

@@ -206,6 +206,8 @@ pub struct Cluster {
     pub(crate) clients: Option<ClientsOf>,
     pub(crate) leader: Option<LeaderOf>,
     pub(crate) sessions: Option<SessionsOf>,
+    /// `faults.drain_until_equal`: a kind, and a variable of its state.
+    pub(crate) drained: Option<(usize, Path)>,
     pub(crate) agree: Vec<AgreeOf>,
     /// Messages that agree, by what.
     pub(crate) agree_messages: Vec<(Received, Path)>,

@@ -57,6 +57,7 @@ impl Cluster {
             clients: None,
             leader: None,
             sessions: None,
+            drained: None,
             agree: Vec::new(),
             agree_messages: Vec::new(),
             stale: Vec::new(),
@@ -339,7 +340,21 @@ impl Cluster {
         })
     }
 
+    fn find_drained(&self, written: &str) -> Result<(usize, Path), String> {
+        let (process, variable) = written
+            .split_once('.')
+            .ok_or("expected a process and its variable, as in `store.table`")?;
+        let kind = self.kind(process)?;
+        let program = &self.kinds[kind].program;
+        let path = Path::within(&program.types, program.state_record, variable)?;
+        Ok((kind, path))
+    }
+
     fn find_names(&mut self) -> Result<(), String> {
+        if let Some(written) = &self.additions.faults.drain_until_equal {
+            let found = self.find_drained(written);
+            self.drained = Some(found.map_err(|why| format!("`faults.drain_until_equal`: {why}"))?);
+        }
         if let Some(written) = &self.config.checks.sessions {
             self.sessions = Some(self.find_sessions(written)?);
         }

@@ -43,6 +43,7 @@ impl World<'_> {
                 Ok(())
             }
             Event::Backup { index, age, down } => self.continue_restore(index, age, down),
+            Event::Replace => self.continue_replacement(),
             Event::Healed { node } => self.end_healing(node.into()),
 
             Event::Heal { index } => self.heal(index),

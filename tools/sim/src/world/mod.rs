@@ -225,7 +225,7 @@ impl<'c> World<'c> {
                 ..Outcome::default()
             },
             log: settings.logs.then(Log::default),
-            faults: faults::Faults::default(),
+            faults: faults::Faults::new(cluster, seed),
             observer: observe::Observer::new(cluster),
             judge: Judge::new(cluster, story.members, story.permit.as_deref()),
             ending: clients::Ending::default(),

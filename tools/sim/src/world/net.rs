@@ -21,6 +21,8 @@ struct Link {
     last: u64,
     /// How many partitions cut it.
     cuts: u32,
+    /// How much longer than usual its messages take.
+    slow_by: u64,
 }
 
 /// The links between all nodes.
@@ -73,6 +75,11 @@ impl Net {
         };
     }
 
+    /// From now on, the messages of a link take this much longer than usual.
+    pub(super) fn slow_down(&mut self, from: usize, to: usize, by: u64) {
+        self.links[from * self.nodes + to].slow_by = by;
+    }
+
     /// Whether a message gets through now.
     pub(super) fn is_cut(&self, from: usize, to: usize) -> bool {
         self.links[from * self.nodes + to].cuts > 0
@@ -93,7 +100,7 @@ impl Net {
         }
         let mut random = Random::new(self.seed ^ link.sent, index as u64);
         let [least, most] = self.delay;
-        let comes = leaves + random.between(least, most);
+        let comes = leaves + link.slow_by + random.between(least, most);
         let [lost, doubled, overtaken] = self.rates;
         if lost > 0.0 && random.chance(lost) {
             return Fate {

@@ -38,6 +38,8 @@ pub(super) enum Event {
     /// The restore with this index in the schedule takes its next step.
     Backup { index: usize, age: u64, down: u64 },
 
+    /// The operator who replaces the servers in turn looks at them.
+    Replace,
     /// The outage with this index in the schedule ends.
     Heal { index: usize },
     /// The fault of this step of the story ends.

@@ -69,6 +69,18 @@ impl Health {
         is_cut((one, other)) || is_cut((other, one))
     }
 
+    /// Whether all nodes at risk run and reach each other, and no other than this one has an outage.
+    pub(super) fn is_sound_around(&self, cluster: &Cluster, node: usize) -> bool {
+        cluster.at_risk.iter().all(|&one| {
+            !self.nodes[one].is_down
+                && (one == node || !self.has_outage(one))
+                && !cluster
+                    .at_risk
+                    .iter()
+                    .any(|other| self.is_parted(one, *other))
+        })
+    }
+
     /// More than half of the nodes at risk that work, and reach each other and all nodes that are not at risk.
     pub(super) fn majority(&self, cluster: &Cluster) -> Option<Vec<usize>> {
         let at_risk = &cluster.at_risk;

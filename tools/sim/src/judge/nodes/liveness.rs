@@ -168,3 +168,19 @@ impl Liveness {
         violation(wrong, text)
     }
 }
+
+/// A node that the operator waits for gets ready in time, once nothing else is wrong.
+pub(super) fn check_unready(context: &Context, health: &Health, node: usize) -> Ruling {
+    let cluster = context.cluster;
+    if context.now <= health.changed + cluster.config.checks.progress.0
+        || !health.is_sound_around(cluster, node)
+    {
+        return Ok(());
+    }
+    let text = format!(
+        "{} is not ready, though all servers have been running since {}",
+        context.name(node),
+        seconds(health.changed)
+    );
+    Err(violation(Wrong::Progress, text))
+}

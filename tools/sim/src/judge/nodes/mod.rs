@@ -113,6 +113,7 @@ impl NodeJudge {
             ClusterEvent::Repeats(operation, calm_since) => {
                 clients::check_progress(context, operation, calm_since)
             }
+            ClusterEvent::Unready(node) => liveness::check_unready(context, &self.health, node),
             ClusterEvent::Standstill(history) => clients::check_all_answered(history),
             ClusterEvent::FinalReads(history) => clients::check_kept(context, history),
             ClusterEvent::FinalHistory(history) => clients::check_linearizable(context, history),

@@ -2,6 +2,7 @@
 
 mod outage;
 mod planned;
+mod replace;
 mod restore;
 mod steps;
 mod twins;
@@ -12,15 +13,16 @@ pub(super) use twins::Twin;
 pub(super) use watched::{Answers, end_exposure};
 
 use super::World;
+use crate::cluster::Cluster;
 use crate::computer::Disk;
 use crate::judge::{Event, Fault};
 use std::collections::BTreeMap;
 
 /// The faults that are under way.
-#[derive(Default)]
 pub(super) struct Faults {
     planned: planned::Planned,
     plot: steps::Plot,
+    replacements: replace::Replacements,
     /// Outages that have begun and not ended, by their index in the schedule.
     outages: BTreeMap<usize, outage::Active>,
     /// Those among them that are restores, until the nodes stop.
@@ -29,6 +31,20 @@ pub(super) struct Faults {
     twins: BTreeMap<usize, Twin>,
     /// Since when nothing is wrong any more, and nothing is to come.
     pub(super) calm_since: Option<u64>,
+}
+
+impl Faults {
+    pub(super) fn new(cluster: &Cluster, seed: u64) -> Faults {
+        Faults {
+            planned: planned::Planned::default(),
+            plot: steps::Plot::default(),
+            replacements: replace::Replacements::draw(cluster, seed),
+            outages: BTreeMap::new(),
+            restores: BTreeMap::new(),
+            twins: BTreeMap::new(),
+            calm_since: None,
+        }
+    }
 }
 
 impl World<'_> {
@@ -52,6 +68,16 @@ impl World<'_> {
         self.kill(node, "its node loses its disk", down);
         self.replace_disk(node, Disk::default());
         self.inject(node, Fault::Wipe);
+    }
+
+    /// Cuts the links from the nodes at risk to all others, or mends them.
+    fn cut_off_clients(&mut self, is_on: bool) {
+        let at_risk = &self.cluster.at_risk;
+        for other in (0..self.nodes.len()).filter(|node| !at_risk.contains(node)) {
+            for node in at_risk {
+                self.cut_link(*node, other, is_on);
+            }
+        }
     }
 
     /// Cuts a link in one direction, or mends what has cut it once.

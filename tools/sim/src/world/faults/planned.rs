@@ -48,12 +48,14 @@ impl World<'_> {
         if self.service.is_some() {
             return Ok(());
         }
+        self.start_due_replacement();
         // A fault that finds no process without one ahead is none that anybody has to recover from.
         let planned = &self.schedule.planned;
         let is_asc = |index: &usize| matches!(planned[*index].what, Happening::Asc { .. });
         let settled = self.faults.planned.next == planned.len()
             && self.faults.planned.postponed.iter().all(is_asc)
             && self.is_story_over()
+            && self.faults.replacements.are_over()
             && self.nodes.iter().all(|node| node.stopping.is_none())
             && self.is_network_done();
         if settled

@@ -51,7 +51,9 @@ impl World<'_> {
             backup: None,
         };
         self.faults.restores.insert(index, restoring);
-        self.cut_off_clients(scope, true);
+        if scope != Scope::Member {
+            self.cut_off_clients(true);
+        }
     }
 
     /// Takes the next step. A node that never allows a backup is left alone.
@@ -84,7 +86,9 @@ impl World<'_> {
         {
             self.restore_backup(backup, restoring.node, scope, down)?;
         }
-        self.cut_off_clients(scope, false);
+        if scope != Scope::Member {
+            self.cut_off_clients(false);
+        }
         self.queue
             .push(self.time + down + lasts, Event::Heal { index });
         Ok(())
@@ -115,16 +119,6 @@ impl World<'_> {
             source: self.operators_file(BACKUP).copy(),
             cluster,
         }))
-    }
-
-    fn cut_off_clients(&mut self, scope: Scope, cuts: bool) {
-        let at_risk = &self.cluster.at_risk;
-        let others = (0..self.nodes.len()).filter(|node| !at_risk.contains(node));
-        for other in others.filter(|_| scope != Scope::Member) {
-            for node in at_risk {
-                self.cut_link(*node, other, cuts);
-            }
-        }
     }
 
     fn restore_backup(
@@ -196,7 +190,7 @@ impl World<'_> {
         let choices = Choices {
             rejoins,
             replaces: true,
-            keeps_program: false,
+            ..Choices::default()
         };
         let shell = self.shell(Some(&backup.source));
         let restored = shell.restore(

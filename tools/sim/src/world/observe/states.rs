@@ -124,7 +124,7 @@ impl World<'_> {
         (held, kept)
     }
 
-    fn value_at(&mut self, process: usize, path: &Path) -> Option<Value> {
+    pub(in crate::world) fn value_at(&mut self, process: usize, path: &Path) -> Option<Value> {
         let program = &self.cluster.kind_of(process).program;
         let state = self.state(process)?;
         let (_, value) = path.find(&program.types, program.state_record, &state)?;
