@@ -1,19 +1,23 @@
 #!/usr/bin/env python3
 """Makes an operator's mistakes with the members of a service, and follows the advice that they lead to. Needs namespaces."""
 
+import contextlib
 import re
+import select
 import shutil
+import socket
 import subprocess
 import time
 import uuid
 
 from harness import argument_parser, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.entries import FULL
-from harness.released import release
+from harness.released import LAST_RELEASE, release
 from harness.served import CALLERS, Served, exchange, token
 from members import working
 
 CLUSTER = "data/cluster.toml"
+UNDECIDED = 6
 PROGRAM = """
 message Add   { n: int, pad: text = "" }
 message Clear {}
@@ -102,8 +106,128 @@ def wrong_id(hosts):
         assert add(hosts.set(3, [1, 2, 3]).start()) == 4
 
 
+def relocate(hosts, member, number, members, own_id):
+    """Stops a member, and starts it on another host with the same directory."""
+    member.stop()
+    moved = hosts.set(number, members, own_id)
+    shutil.move(member.data, moved.data)
+    return moved.start()
+
+
 def moving(hosts):
-    """Member 3 moves to another machine. While its old process still runs and the others disagree about the address, neither votes."""
+    """Member 3 moves by the manual's steps. Each of the others can then be spared, also after a restart with its old list."""
+    with serving(hosts.first(3)) as (first, second, third):
+        add(first)
+        wait_until_caught_up([first, second, third])
+        moved = relocate(hosts, third, 4, [1, 2, 4], own_id=3)
+        assert add(first) == 2
+        first.pasc("members", CLUSTER, "add", 3, hosts.place(4), "--wait=120s")
+        for total, (spared, other) in enumerate([(first, second), (second, first), (first, second)], 3):
+            wait_until_caught_up([first, second, moved])
+            spared.stop()
+            assert add(other) == total
+            await_log(spared.start(), f"n3 has moved from {hosts.place(3)} to {hosts.place(4)}")
+        # A list with any other address still wins, as when all members move at once.
+        wait_until_caught_up([first, second, moved])
+        for member in (first, second):
+            member.stop()
+        moved = relocate(hosts, moved, 5, [1, 2, 5], own_id=3)
+        assert add(hosts.set(1, [1, 2, 5]).start()) == 6
+        moved.kill()
+
+
+def mistyped(hosts):
+    """A service grows from one member, and the operator gives wrong addresses: for a new id, a running member and a stopped one."""
+    with serving(hosts.first(1)) as (first,):
+        add(first)
+        second, third = hosts.set(2, [1, 2]).start(), hosts.set(3, [1, 2, 3]).start()
+        assert "to answer at" in first.pasc("members", CLUSTER, "add", 2, hosts.place(3), "--wait=3s", code=UNDECIDED)
+        first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s")
+        wait_until_caught_up([first, second])
+        for asked in (first, second):
+            refusal = asked.pasc("members", CLUSTER, "add", 2, hosts.place(3), "--wait=120s", code=2)
+            assert f"member 2 answers at {hosts.place(2)}" in refusal, refusal
+        assert add(first) == 2
+        second.stop()
+        first.pasc("members", CLUSTER, "add", 2, hosts.place(3), "--wait=4s", code=UNDECIDED)
+        assert add(second.start()) == 3
+        # Without member 2 there is no quorum, so its new address cannot come from the log.
+        moved = relocate(hosts, second, 4, [1, 4], own_id=2)
+        first.pasc("members", CLUSTER, "add", 2, hosts.place(4), "--wait=120s")
+        first.stop()
+        assert add(first.start()) == 4
+        for member in (moved, third):
+            member.kill()
+
+
+@contextlib.contextmanager
+def left_alone(host):
+    """Fails if anybody connects to the node port of a host."""
+    with socket.create_server(("127.0.0.1", host.node_port)) as listener:
+        yield
+        assert not select.select([listener], [], [], 2)[0], f"a node has connected to the former address of {host.name}"
+
+
+def staging(hosts, binary=None):
+    """A copy of a service that has grown never connects to the original, and can grow itself. `binary` runs the original."""
+    original = [hosts.set(number, range(1, number + 1)) for number in (1, 2)]
+    for member in original:
+        member.binary = binary or member.binary
+    copy = hosts.set(5, [5], own_id=1)
+    with serving(original[:1]) as (first,):
+        second = original[1].start()
+        first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s")
+        add(second)
+        first.pasc("backup", CLUSTER, copy.directory / "original", "--wait=120s")
+        second.stop()
+    with left_alone(second):
+        copy.restore("original")
+        assert add(copy.start()) == 2
+        new = hosts.set(6, [5, 6], own_id=2).start()
+        copy.pasc("members", CLUSTER, "add", 2, hosts.place(6), "--wait=120s")
+        new.wait()
+        copy.stop()
+        assert add(copy.start()) == 3
+    # The same holds for a copy of the copy.
+    copy.pasc("backup", CLUSTER, "saved", "--wait=120s")
+    for member in (copy, new):
+        member.stop()
+    again = hosts.set(7, [7], own_id=1)
+    with left_alone(new):
+        again.restore(copy.directory / "saved")
+        assert add(again.start()) == 4
+    again.kill()
+
+
+def released_addresses(hosts):
+    """The last release has stored addresses without saying in which cluster. It also takes part while a new member joins."""
+    old = release(LAST_RELEASE).binary
+    staging(hosts, old)
+    saved, hosts = hosts.all[5].directory / "original", Hosts()
+    first, second, third = (hosts.set(number, range(1, number + 1)) for number in (1, 2, 3))
+    current = first.binary
+    first.binary = second.binary = old
+    subprocess.run([*first.command(), "--restore", saved], cwd=first.directory, check=True, capture_output=True)
+    with serving([first]):
+        second.start()
+        first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s")
+        second.wait()
+        first.stop()
+        first.binary = current
+        assert add(first.start()) == 2
+        third.start()
+        second.pasc("members", CLUSTER, "add", 3, hosts.place(3), "--wait=120s")
+        wait_until_caught_up([first, second, third])
+        first.stop()
+        assert add(second) == 3
+        wait_until_caught_up([first.start(), second, third])
+        second.stop()
+        assert add(first) == 4
+        third.kill()
+
+
+def moving_by_lists(hosts):
+    """Member 3 moves through `--members` alone. While its old process still runs and the others disagree about the address, neither votes."""
     with serving(hosts.first(3)) as (first, second, third):
         add(first)
         wait_until_caught_up([first, second, third])
@@ -339,13 +463,16 @@ def upgrade(hosts):
 
 
 def main():
-    every = (wrong_id, moving, last_holder, unequal_disks, outvoted, split_history, half_lost, replacements, upgrade)
+    addresses = (moving, moving_by_lists, mistyped, staging, released_addresses)
+    every = (wrong_id, *addresses, last_holder, unequal_disks, outvoted, split_history, half_lost, replacements, upgrade)
     scenarios = {scenario.__name__: scenario for scenario in every}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)
     names = parser.parse_args().scenarios
     if "upgrade" in names:
         release("7fa589d")
+    if "released_addresses" in names:
+        release(LAST_RELEASE)
     isolate(needs_namespaces=bool({"last_holder", "unequal_disks"} & set(names)))
     for name in names:
         print(name, flush=True)

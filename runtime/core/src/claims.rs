@@ -74,6 +74,13 @@ impl Claims {
         self.answers.insert(other.node.clone(), answer);
     }
 
+    /// Whether a node's latest answer has come from this address.
+    pub(crate) fn has_answered(&self, node: &str, place: &str) -> bool {
+        self.answers
+            .get(node)
+            .is_some_and(|answer| answer.place == place)
+    }
+
     /// Checks a caller that names itself after a member. `witness` is the name of this node.
     pub(crate) fn check(
         &mut self,

@@ -235,6 +235,11 @@ impl Membership {
         Ok(Err(why))
     }
 
+    /// Whether a node's latest answer has come from this address. A link can be up without any answer, for the sake of earlier releases.
+    pub(crate) fn has_answered(&self, node: &str, place: &str) -> bool {
+        self.claims.has_answered(node, place)
+    }
+
     /// Why this process must ignore all other nodes: a member knows another one under its name.
     pub fn displacement(&self) -> Option<&Refusal> {
         let (since, why) = self.displaced.as_ref()?;

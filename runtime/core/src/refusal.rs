@@ -58,7 +58,8 @@ pub enum Refusal {
     /// Usually the node has just started, and its next attempt succeeds.
     #[error(
         "it calls as {node}, but nothing answers at the address of {node}. \
-         If {node} has moved, give all members its new address. Otherwise, check the id of the caller"
+         If {node} has moved, give the members its new address; in a service, `pasc members … add` does that. \
+         Otherwise, check the id of the caller"
     )]
     Unconfirmed { node: String, is_overdue: bool },
     #[error(

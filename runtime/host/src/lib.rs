@@ -15,7 +15,7 @@
 //! | `compact.rs`, `merge.rs` | the log stays bounded while processes go on |
 //! | `verify.rs` | damage to the files is found before a restart needs them |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
-//! | `control.rs` | every host exchanges the same messages with its processes |
+//! | `control.rs`, `seeking.rs` | every host exchanges the same messages with its processes |
 //! | `extract.rs` | the records of one process can be read from a log that is still being written |
 //! | `version.rs`, `revision.rs` | the saved state of a service is loaded with the program that it holds |
 //! | `guard.rs` | damage to the host's own variables is noticed |
@@ -58,6 +58,8 @@ pub mod records;
 #[doc(hidden)]
 pub mod revision;
 pub mod salvage;
+#[doc(hidden)]
+pub mod seeking;
 mod segment;
 mod span;
 pub mod store;

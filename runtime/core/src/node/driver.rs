@@ -77,6 +77,11 @@ pub trait Driver {
     /// Stops reading from a client. Returns `Closed` for its process, and the frame that will end the connection.
     fn hang_up(&mut self, client: usize, processes: &Processes) -> (Option<Input>, Vec<u8>);
 
+    /// The address that a link connects to, if the driver has addresses.
+    fn place(&self, _link: usize) -> Option<String> {
+        None
+    }
+
     /// Adds the next link, or gives an existing one another address.
     fn set_link(
         &mut self,

@@ -1,6 +1,7 @@
 //! Links to nodes that a process names while the node runs, so that a cluster can grow without a restart.
 //!
-//! The cluster file always wins, and these nodes take no part in founding the cluster's identity.
+//! The cluster file wins over `Peer`, and these nodes take no part in founding the cluster's identity. A service names its members in
+//! another way; see `addresses.rs`.
 
 use super::{Core, Driver};
 use crate::routes::Route;
@@ -34,21 +35,41 @@ impl Core {
 
     /// Acts on the message `Peer`, whose line has a node's name, its `host:port` and its processes.
     pub(super) fn add_peer(&mut self, driver: &mut impl Driver, line: &str) -> Result<(), Damaged> {
-        self.audit.check_settings(self.settings_checksum())?;
-        let (peer, place) = match self.read_peer(driver, line) {
-            Ok(read) => read,
-            Err(why) => {
-                let text = format!("cannot add the peer `{line}`: {why}");
-                self.log.remind(Level::Error, &text);
-                return Ok(());
-            }
+        let Some((peer, place)) = self.check_peer(driver, line)? else {
+            return Ok(());
         };
+        let link = self.find_link(peer.name.as_bytes());
+        if link.is_some_and(|link| link < self.known_peers) {
+            return Ok(());
+        }
+        self.link_peer(driver, peer, place)
+    }
+
+    /// Returns the peer and its place, unless the line is about this node. Logs if the line is invalid.
+    pub(super) fn check_peer<'l>(
+        &self,
+        driver: &mut impl Driver,
+        line: &'l str,
+    ) -> Result<Option<(Peer, &'l str)>, Damaged> {
+        self.audit.check_settings(self.settings_checksum())?;
+        let read = self.read_peer(driver, line).inspect_err(|why| {
+            let text = format!("cannot add the peer `{line}`: {why}");
+            self.log.remind(Level::Error, &text);
+        });
+        Ok(read.ok().filter(|(peer, _)| peer.name != self.name))
+    }
+
+    /// Adds a link to a peer, or gives its link another address.
+    pub(super) fn link_peer(
+        &mut self,
+        driver: &mut impl Driver,
+        peer: Peer,
+        place: &str,
+    ) -> Result<(), Damaged> {
+        self.audit.check_settings(self.settings_checksum())?;
         let link = self
             .find_link(peer.name.as_bytes())
             .unwrap_or(self.links.len());
-        if link < self.known_peers || peer.name == self.name {
-            return Ok(());
-        }
         driver.set_link(link, peer.clone(), place, &self.processes)?;
         if link == self.links.len() {
             for address in &peer.processes {

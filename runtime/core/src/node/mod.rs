@@ -6,6 +6,7 @@
 //!
 //! These entry points are never inlined, because `pasc sim --host-faults` finds the core's instructions by the names of its functions.
 
+mod addresses;
 mod announce;
 mod audit;
 mod backups;
@@ -59,6 +60,7 @@ pub struct Core {
     links: Vec<String>,
     /// How many links come from the settings. The others follow them.
     known_peers: usize,
+    addresses: addresses::Addresses,
     /// Dropped after `membership`, which shares its notes, so that the last note is saved before the directory is unlocked.
     pub journal: Journal,
     checker: Option<FileChecker>,
@@ -217,6 +219,7 @@ impl Core {
         self.audit
             .tick(settings, driver.routes(), &self.processes)?;
         self.follow_identity(driver)?;
+        self.follow_addresses(driver)?;
         if self.is_disk_full()
             && !self.links.is_empty()
             && status::can_serve(&self.observe(driver)?)

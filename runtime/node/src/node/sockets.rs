@@ -147,6 +147,10 @@ impl Driver for Sockets {
         (self.clients.stop_reading(client, processes), marker)
     }
 
+    fn place(&self, link: usize) -> Option<String> {
+        Some(self.peers.place(link))
+    }
+
     fn set_link(
         &mut self,
         link: usize,

@@ -168,7 +168,7 @@ impl Link {
         &self.peer.name
     }
 
-    /// The peer's address as the cluster file has it.
+    /// The peer's address, as the cluster file or a process has given it.
     pub(super) fn place(&self) -> String {
         let fixed = || self.peer.listen.to_string();
         self.host.clone().unwrap_or_else(fixed)
@@ -312,6 +312,8 @@ impl Link {
         self.host = Some(place.to_owned());
         self.lookup = Lookup::new();
         self.addresses.clear();
+        self.refusal = None;
+        self.patience = PATIENCE[0];
         self.fail();
     }
 

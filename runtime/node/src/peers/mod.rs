@@ -142,6 +142,10 @@ impl Peers {
         self.links[link].is_up()
     }
 
+    pub(crate) fn place(&self, link: usize) -> String {
+        self.links[link].place()
+    }
+
     pub(crate) fn count_links(&self) -> usize {
         self.links.len()
     }

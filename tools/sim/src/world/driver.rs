@@ -212,6 +212,13 @@ impl Driver for Wires<'_, '_> {
     }
 
     #[inline(never)]
+    fn place(&self, link: usize) -> Option<String> {
+        let _scope = watch::enter_simulator();
+        let dialled = self.world.links.dialled(self.node, self.ports.links[link]?);
+        dialled.map(str::to_owned)
+    }
+
+    #[inline(never)]
     fn set_link(
         &mut self,
         link: usize,

@@ -75,9 +75,14 @@ impl Links {
         self.addresses[node] = address;
     }
 
+    /// The address that `from` has for `to`, if they are members of a service.
+    pub(super) fn dialled(&self, from: usize, to: usize) -> Option<&str> {
+        self.dialled.get(&[from, to]).map(String::as_str)
+    }
+
     /// The node that listens at the address that `from` has for `to`.
     fn callee(&self, from: usize, to: usize) -> Option<usize> {
-        match self.dialled.get(&[from, to]) {
+        match self.dialled(from, to) {
             Some(address) => self.addresses.iter().position(|own| own == address),
             None => Some(to),
         }
@@ -209,8 +214,9 @@ impl World<'_> {
             is_welcome = self.take_call(to, from, &self.identity_of(from)?)?;
         }
         let answer = self.identity_of(to)?;
+        let place = self.links.dialled(from, to).unwrap_or(name).to_owned();
         let is_accepted = self.drive(from, |core, wires| {
-            let checked = core.membership.check_callee(&answer, name, name)?;
+            let checked = core.membership.check_callee(&answer, name, &place)?;
             if let Err(why) = &checked {
                 core.membership.note_refusal(name, &why.to_string());
                 wires.world.nudge(from);
@@ -264,7 +270,12 @@ impl World<'_> {
         claimed: usize,
         caller: &Identity,
     ) -> Option<bool> {
-        let (name, place) = (&self.cluster.nodes[node], &self.cluster.nodes[claimed]);
+        let (name, wanted) = (&self.cluster.nodes[node], &self.cluster.nodes[claimed]);
+        let place = self
+            .links
+            .dialled(node, claimed)
+            .unwrap_or(wanted)
+            .to_owned();
         let answer = self.identity_of(claimed);
         let answer = answer.filter(|_| self.links.leads_to(node, claimed));
         self.drive(node, |core, wires| {
@@ -275,7 +286,7 @@ impl World<'_> {
             own.note_refused_caller(&caller.node, &why);
             if let Some(answer) = answer.filter(|_| why.needs_answer()) {
                 // The link's own greeting logs any refusal.
-                let _ = own.check_callee(&answer, place, place)?;
+                let _ = own.check_callee(&answer, wanted, &place)?;
             }
             if !matches!(why, Refusal::Unconfirmed { .. }) {
                 wires.world.nudge(node);
