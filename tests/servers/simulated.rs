@@ -39,6 +39,8 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/tests/sim-lost-disk",
         "simplekv/tests/sim-stale-disk",
         "simplekv/tests/sim-disks",
+        "simplekv/tests/sim-replace",
+        "simplekv/tests/sim-replace-ring",
     ] {
         simulate(name);
     }

@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Grows a cluster from one node to four, lets one leave and removes a dead one, as the README describes. No key may be lost."""
+"""Grows a cluster from one node to four, replaces all in turn, lets one leave and removes a dead one, as the README describes.
+
+No key may be lost."""
 
 import contextlib
 import subprocess
@@ -30,6 +32,20 @@ class Cluster:
             node.settings = new.settings
             node.start()
             wait_for(node.name, lambda node=node: node.call(b"PING") == b"+PONG\r\n")
+
+    def replace(self, n):
+        self.nodes[n].kill()
+        self.nodes[n].wipe()
+        self.nodes[n].start()
+
+    def replace_in_turn(self):
+        """Goes on as soon as the empty node is ready. By then, it must hold as many keys as before."""
+        for n, node in self.nodes.items():
+            before = wait_for(f"{node.name} to count its keys", lambda node=node: node.metrics("keys"))
+            self.replace(n)
+            wait_for(f"{node.name} to be ready", node.is_ready)
+            after = wait_for(f"{node.name} to count its keys", lambda node=node: node.metrics("keys"))
+            assert after == before, f"{node.name} is ready with {after} of {before} keys"
 
     def pasc(self, command, *arguments):
         # `pasc send` needs the source of the program.
@@ -63,6 +79,8 @@ def main():
     for count in (3, 4):
         nodes.grow(count)
         nodes.check(3)
+    nodes.replace_in_turn()
+    nodes.check(3)
     nodes.tell("s1", "Leave {}")
     wait_for("n1 to hand over its keys", lambda: not nodes.client(1).info("keyspace"))
     nodes.stop(1)
@@ -70,9 +88,19 @@ def main():
     wait_until_caught_up(list(nodes.nodes.values()))
     nodes.stop(2)
     wait_for("n2 to count as dead", lambda: '"s2":0' in status_of_n3(nodes))
-    nodes.tell("s3", 'Remove { node: "s2" }')
+    replace_while_a_node_is_dead(nodes)
     nodes.check(2)
     verdict(True, "no key was lost")
+
+
+def replace_while_a_node_is_dead(nodes):
+    """The empty node copies what it can, but is ready only once the operator has given up the dead one."""
+    nodes.replace(3)
+    wait_for("n3 to copy the keys of n4", lambda: nodes.nodes[3].metrics("keys") == [KEYS + 1])
+    wait_for("n3 to advise `Remove`", lambda: "send this node `Remove`" in nodes.pasc("status"))
+    assert not nodes.nodes[3].is_ready()
+    nodes.tell("s3", 'Remove { node: "s2" }')
+    wait_for("n3 to be ready", nodes.nodes[3].is_ready)
 
 
 def status_of_n3(nodes):
