@@ -1,5 +1,6 @@
 //! Messages between a process and its host. A program declares only those that it needs.
 
+use crate::seeking::Seeking;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::Outputs;
@@ -69,6 +70,7 @@ pub struct Control {
     booted: Option<u64>,
     observe: Option<u64>,
     peer: Option<u64>,
+    seeking: Seeking,
     backup_wanted: Option<u64>,
     backup_verdict: Option<u64>,
     restored: Option<u64>,
@@ -83,6 +85,7 @@ pub struct Control {
     on_disk: Option<u64>,
     survey: Option<u64>,
     roster: Option<u64>,
+    keep_files: Option<u64>,
     events: [Option<u64>; EVENTS.len()],
 }
 
@@ -95,6 +98,7 @@ impl Control {
             booted: find("Booted", &[]),
             observe: find("Observe", &[]),
             peer: find("Peer", &[("line", Some(&Type::Text))]),
+            seeking: Seeking::of(program),
             backup_wanted: find("BackupWanted", &[("since", Some(&Type::Duration))]),
             backup_verdict: find(
                 "BackupVerdict",
@@ -124,6 +128,7 @@ impl Control {
                 "PascRoster",
                 &[("is_new", Some(&Type::Bool)), ("lists", Some(&Type::Text))],
             ),
+            keep_files: find("PascKeepFiles", &[("line", Some(&Type::Text))]),
             events: EVENTS.map(|(name, _)| find(name, &[("line", Some(&Type::Text))])),
         }
     }
@@ -157,9 +162,19 @@ impl Control {
 
     /// The line of an output that tells the host about a further node.
     pub fn peer<'f>(&self, output: &'f [u8]) -> Option<&'f str> {
-        let frame = Frame::parse(output).ok()?;
-        let is_peer = Some(frame.fingerprint) == self.peer && frame.destination == HOST;
-        str::from_utf8(frame.body.get(4..).filter(|_| is_peer)?).ok()
+        line_of(self.peer, output)
+    }
+
+    /// The reason in an output that asks the host to set its files aside.
+    #[doc(hidden)]
+    pub fn keep_files<'f>(&self, output: &'f [u8]) -> Option<&'f str> {
+        line_of(self.keep_files, output)
+    }
+
+    /// The messages about the addresses of a service's members.
+    #[doc(hidden)]
+    pub fn seeking(&self) -> &Seeking {
+        &self.seeking
     }
 
     /// The input that asks whether the process has every write that its cluster acknowledged before the time `since`.
@@ -289,6 +304,13 @@ impl Control {
     }
 }
 
+/// The line of an output, if that is for the host and has this fingerprint.
+fn line_of(fingerprint: Option<u64>, output: &[u8]) -> Option<&str> {
+    let frame = Frame::parse(output).ok()?;
+    let is_wanted = Some(frame.fingerprint) == fingerprint && frame.destination == HOST;
+    str::from_utf8(frame.body.get(4..).filter(|_| is_wanted)?).ok()
+}
+
 /// The fingerprint of a message, if the program declares it with exactly these fields.
 #[doc(hidden)]
 pub fn find_message(
@@ -324,4 +346,31 @@ pub fn executed(program: &Program, to: &str, slot: i64) -> Option<Vec<u8>> {
         to,
         &slot.to_le_bytes(),
     )
+}
+
+/// How a restore asks a process whether its state has ever had any data.
+#[doc(hidden)]
+pub struct DataQuestion {
+    question: u64,
+    answer: u64,
+}
+
+impl DataQuestion {
+    pub fn of(program: &Program) -> Option<DataQuestion> {
+        Some(DataQuestion {
+            question: find_message(program, "PascAskData", &[])?,
+            answer: find_message(program, "PascHadData", &[("had_data", Some(&Type::Bool))])?,
+        })
+    }
+
+    pub fn input(&self, to: &str) -> Option<Vec<u8>> {
+        input(Some(self.question), to, &[])
+    }
+
+    /// `None` if the process cannot tell.
+    pub fn answer(&self, outputs: &[u8]) -> Option<bool> {
+        let mut frames = Outputs::new(outputs).flat_map(Frame::parse);
+        let frame = frames.find(|frame| frame.fingerprint == self.answer)?;
+        frame.body.first().map(|flag| *flag != 0)
+    }
 }

@@ -257,6 +257,15 @@ impl Core {
         if let Some(line) = self.processes[process].control().peer(frame) {
             return Ok(self.add_peer(driver, line)?);
         }
+        if let Some(line) = self.processes[process].control().keep_files(frame) {
+            let text = format!("{}: {line}", self.processes[process].address());
+            self.log.frequent(Level::Warning, &text);
+            self.journal.set_files_aside();
+            return Ok(());
+        }
+        if let Some(request) = self.processes[process].control().seeking().request(frame) {
+            return Ok(self.handle_address_request(driver, process, &request)?);
+        }
         if let Some(request) = self.copies.messages(process).request(frame) {
             return self.request_copy(driver, process, request);
         }
