@@ -227,7 +227,7 @@ def released_addresses(hosts):
 
 
 def moving_by_lists(hosts):
-    """Member 3 moves through `--members` alone. While its old process still runs and the others disagree about the address, neither votes."""
+    """Member 3 moves through `--members` alone. While its old process runs and the others disagree about the address, neither votes."""
     with serving(hosts.first(3)) as (first, second, third):
         add(first)
         wait_until_caught_up([first, second, third])

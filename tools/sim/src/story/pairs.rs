@@ -90,7 +90,7 @@ pub const ACTIONS: [(Command, u32); 19] = [
         }),
         88,
     ),
-    (Command::Add, 20),
+    (Command::Add, 32),
     (Command::Remove, 12),
     (Command::ResetTime, 12),
     (Command::Fresh, 18),
