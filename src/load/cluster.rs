@@ -2,15 +2,19 @@
 
 use super::builtin;
 use super::sources::check_ending;
-use super::{Build, directory, runnable, service, unoptimised};
+use super::{Build, compiled, directory, runnable, service, unoptimised};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_host::cluster_file::merge::{merge, set};
 use pasc_host::cluster_file::schema::{self, DIRECTORY_PER_FILE, EXTENDS, REPLICATED};
 use pasc_host::cluster_file::{Additions, Config, Tls};
+use pasc_host::config::Kind;
 use pasc_host::members::Members;
+use pasc_lang::SourceFile;
 use pasc_run::load::builtin::is_builtin;
+use pasc_service::addresses::gateway_of;
+use pasc_service::module;
 use pasc_traces::bounded;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
@@ -57,7 +61,50 @@ pub(crate) fn plan(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
     plan_of(path, load(path, settings)?)
 }
 
-/// The same for the content of a file that has not been written.
+/// Reads a cluster in order to ask its running nodes. It opens no program's file, because the nodes may run another version than the file
+/// holds by now. See [`Plan::to_ask`].
+pub(crate) fn plan_to_ask(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
+    let mut parsed = read(path, settings)?;
+    for kind in &mut parsed.config.process {
+        // An operator's orders need the gateway's messages.
+        let is_gateway = |service: &String| kind.name == gateway_of(service);
+        if parsed.replicated.iter().any(is_gateway) {
+            kind.program = format!("{}/gateway.pasc", module::FOLDER);
+        }
+    }
+    let mut programs = Vec::new();
+    let mut placeholders = Vec::new();
+    for (index, kind) in parsed.config.process.iter().enumerate() {
+        if is_builtin(kind.program.as_ref()) {
+            programs.push(parsed.program(path, kind)?);
+        } else {
+            programs.push(placeholder(path, parsed.replicated.contains(&kind.name))?);
+            placeholders.push(index);
+        }
+    }
+    let mut plan = Plan::to_ask(path, parsed.config, programs, placeholders)?;
+    complete(
+        path,
+        &mut plan.config,
+        &plan.members,
+        parsed.directory_per_file,
+    )?;
+    plan.additions = parsed.additions;
+    Ok(plan)
+}
+
+/// A program without handlers. It shows only whether a process is replicated.
+fn placeholder(path: &Path, is_replicated: bool) -> Result<Program, Failed> {
+    let text = if is_replicated {
+        format!("state {{ {}: bytes }}", module::VERSION)
+    } else {
+        String::new()
+    };
+    let source = SourceFile::new("placeholder.pasc", text);
+    Ok(compiled(path, source, Build::Optimised, false)?.0)
+}
+
+/// Like [`plan`], for the content of a file that has not been written.
 pub(crate) fn plan_unsaved(
     path: &Path,
     content: Table,
@@ -126,12 +173,16 @@ pub(crate) fn read_text(path: &Path) -> Result<String, Failed> {
 
 /// Reads and checks a cluster file, and compiles the program of each kind of process. Both directories are always set.
 pub(crate) fn load(path: &Path, settings: &[String]) -> Result<Loaded, Failed> {
+    compile(path, read(path, settings)?)
+}
+
+fn read(path: &Path, settings: &[String]) -> Result<Parsed, Failed> {
     let inside = path.join("cluster.toml");
     if inside.is_file() {
         let text = format!("this is a directory; did you mean {}?", inside.display());
         return Err(Failed::file(path.display(), text));
     }
-    compile(path, parse(path, table(path, MAX_FILES)?, settings)?)
+    parse(path, table(path, MAX_FILES)?, settings)
 }
 
 fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, Failed> {
@@ -176,43 +227,57 @@ fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, F
     })
 }
 
-fn compile(path: &Path, parsed: Parsed) -> Result<Loaded, Failed> {
-    let Parsed {
-        mut config,
-        additions,
-        build,
-        directory_per_file,
-        forces_rollback,
-        replicated,
-    } = parsed;
-    let invalid = |error: String| Failed::in_file(path, error);
-    let programs = config.process.iter().map(|kind| {
+impl Parsed {
+    /// Reads and compiles the program of one kind of process.
+    fn program(&self, path: &Path, kind: &Kind) -> Result<Program, Failed> {
         let program = Path::new(&kind.program);
         if is_builtin(program) {
             builtin::text(program)
-                .map_err(|error| invalid(format!("{}: {error}", kind.program)))?;
+                .map_err(|error| Failed::in_file(path, format!("{}: {error}", kind.program)))?;
         }
         check_ending(program, &["pasc", "pascb"])?;
-        match replicated.contains(&kind.name) {
-            true => service::build(program, build),
-            false => runnable(program, build),
+        if self.replicated.contains(&kind.name) {
+            service::build(program, self.build)
+        } else {
+            runnable(program, self.build)
         }
-    });
+    }
+}
+
+fn compile(path: &Path, mut parsed: Parsed) -> Result<Loaded, Failed> {
+    let kinds = &parsed.config.process;
+    let programs = kinds.iter().map(|kind| parsed.program(path, kind));
     let mut programs = programs.collect::<Result<Vec<_>, _>>()?;
-    if forces_rollback {
+    if parsed.forces_rollback {
         programs
             .iter_mut()
             .for_each(pasc_vm::upgrade::force_rollback);
     }
-    let members = Members::new(&config.process, &programs.iter().collect::<Vec<_>>());
-    let members = members.map_err(invalid)?;
-    let sockets = config.nodes.check(&members, &config.process, &config.port);
-    sockets.map_err(invalid)?;
+    let members = Members::new(kinds, &programs.iter().collect::<Vec<_>>());
+    let members = members.map_err(|error| Failed::in_file(path, error))?;
+    complete(
+        path,
+        &mut parsed.config,
+        &members,
+        parsed.directory_per_file,
+    )?;
+    Ok((parsed.config, parsed.additions, programs))
+}
+
+/// Checks the addresses of the nodes, and gives their directory its default.
+fn complete(
+    path: &Path,
+    config: &mut Config,
+    members: &Members,
+    directory_per_file: bool,
+) -> Result<(), Failed> {
+    let sockets = config.nodes.check(members, &config.process, &config.port);
+    sockets.map_err(|error| Failed::in_file(path, error))?;
     if config.nodes.directory.is_none() {
-        let directory = directory::default(path, &config, &members, directory_per_file);
+        let directory = directory::default(path, config, members, directory_per_file);
         config.nodes.directory = Some(directory.to_string_lossy().into_owned());
     }
-    Ok((config, additions, programs))
+    Ok(())
 }
 
 /// The table of a file, merged over those of the files that it extends.

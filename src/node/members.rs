@@ -48,7 +48,7 @@ pub(crate) struct MembersArgs {
 enum Change {
     /// Show the stored list of members, and which of them have the data
     List,
-    /// Add a member that is running
+    /// Add a member that is running, or tell the others where a member has moved to
     Add {
         /// Its number, as in `--id`
         #[arg(value_parser = value_parser!(u8).range(1..))]
@@ -80,7 +80,7 @@ pub(crate) struct ResetTimeArgs {
 
 pub(crate) fn reset_time(args: &ResetTimeArgs) -> Result<Code, Failed> {
     give(
-        &cluster::plan(&args.cluster, &[])?,
+        &cluster::plan_to_ask(&args.cluster, &[])?,
         &Order::ResetTime,
         args.wait,
     )?;
@@ -89,7 +89,7 @@ pub(crate) fn reset_time(args: &ResetTimeArgs) -> Result<Code, Failed> {
 }
 
 pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
-    let plan = cluster::plan(&args.cluster, &[])?;
+    let plan = cluster::plan_to_ask(&args.cluster, &[])?;
     match args.change {
         Change::List => return list(&plan),
         Change::Add {
@@ -97,7 +97,6 @@ pub(crate) fn members(args: &MembersArgs) -> Result<Code, Failed> {
             ref address,
         } => {
             check_socket(address).map_err(Failed::usage)?;
-            warn_of_other_address(&plan, number, address);
             let address = address.clone();
             give(&plan, &Order::Add { number, address }, args.wait)?;
             say(format!("n{number} is a member"));
@@ -170,18 +169,6 @@ fn row(member: &Entry) -> [String; 4] {
         data,
     ]
     .map(|it| escaped(it).to_string())
-}
-
-/// A node takes the address of a listed member from its own settings, whatever the log says.
-fn warn_of_other_address(plan: &Plan, number: u8, address: &str) {
-    let name = format!("n{number}");
-    let index = plan.members.nodes.iter().position(|it| *it == name);
-    let listed = index.and_then(|it| plan.config.nodes.place(it, &name).ok());
-    if let Some(listed) = listed.filter(|it| it != address) {
-        say(format!(
-            "warning: the cluster file lists {name} at {listed}, and this command does not move it. To do that, change `--members` on every member"
-        ));
-    }
 }
 
 fn give(plan: &Plan, order: &Order, wait: Span) -> Result<(), Failed> {

@@ -12,10 +12,10 @@ pub(super) struct Entry {
     pub(super) node: String,
     /// Its `host:port`, if anybody knows it.
     pub(super) place: Option<String>,
-    /// Its index in the cluster file.
-    pub(super) index: Option<usize>,
     /// According to the stored list: `voter`, `observer` or `outside`.
     pub(super) role: Option<String>,
+    /// Whether the node that answers runs none of the processes that the cluster file lists for it.
+    pub(super) is_stranger: bool,
     pub(super) answer: Result<Json, String>,
 }
 
@@ -39,8 +39,8 @@ pub(super) fn call(plan: &Plan) -> Result<Vec<Entry>, Failed> {
         entries.push(Entry {
             node: name.clone(),
             place: Some(place),
-            index: Some(index),
             role: None,
+            is_stranger: (answer.as_ref()).is_ok_and(|status| is_stranger(plan, index, status)),
             answer,
         });
     }
@@ -48,6 +48,16 @@ pub(super) fn call(plan: &Plan) -> Result<Vec<Entry>, Failed> {
         follow_witness(plan, &witness, &mut entries);
     }
     Ok(entries)
+}
+
+fn is_stranger(plan: &Plan, node: usize, status: &Json) -> bool {
+    let is_listed = |process: &Json| {
+        let mut listed = plan.on(node);
+        listed.any(|(member, _)| process["address"] == member.address)
+    };
+    let processes = status["processes"].as_array();
+    // A node that is still recovering reports no processes.
+    processes.is_some_and(|all| !all.is_empty() && !all.iter().any(is_listed))
 }
 
 /// Gives the entries their roles, and adds the missing members.
@@ -74,7 +84,7 @@ fn follow_witness(plan: &Plan, witness: &Json, entries: &mut Vec<Entry>) {
             };
             entries.push(Entry {
                 answer: endpoint.and_then(|it| ask(&it)),
-                index: None,
+                is_stranger: false,
                 node,
                 place,
                 role,

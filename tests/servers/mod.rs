@@ -1,5 +1,6 @@
 //! The servers that ship in the binary: Paxos, ZooKeeper and SimpleKV.
 
+mod asking;
 mod modules;
 mod paxos;
 mod serve;

@@ -1,16 +1,22 @@
 //! Loads the processes of a backup with the programs of a cluster file. They are matched by their `name` in that file.
+//!
+//! A plan that only asks running nodes lacks the user's programs. A service then runs the program that its state holds. Any other state is
+//! rebuilt from its snapshot and its log without a program, as for a dump.
 
 use crate::archive::{Archive, Saved};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_core::recovery::{Error, Offline};
+use pasc_console::report::say;
+use pasc_core::recovery::{Error, Offline, saved_contents};
 use pasc_core::system::System;
-use pasc_host::compact::Origin;
+use pasc_host::compact::{Lost, Origin};
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
 use pasc_host::members::Member;
+use pasc_service::{Version, module};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Outputs;
+use pasc_vm::recovery::{RecoverError, RecoveryError};
 use std::collections::BTreeMap;
 use std::io;
 use std::path::Path;
@@ -47,10 +53,15 @@ pub fn load(plan: &Plan, path: &Path) -> Result<Vec<pasc_node::Offline>, Failed>
 /// Loads one node of a backup as a restore would, and asks its processes for their figures.
 pub fn check(plan: &Plan, archive: &Archive, saved: &Saved) -> Result<Vec<Figures>, Failed> {
     let figures = || {
-        let mut offline = load_part(plan, saved)?;
+        let heirs = heirs(plan, saved)?;
+        let (mut offline, _) = load_heirs(&saved.system, saved, &heirs)?;
         let mut figures = Vec::new();
-        for (address, kind) in &saved.part.kinds {
-            let program = &plan.programs[member_for(plan, address, kind)?.kind];
+        for address in saved.part.kinds.keys() {
+            let Some((_, Origin { program, .. })) = heirs.iter().find(|(heir, _)| heir == address)
+            else {
+                figures.push((address.clone(), Vec::new()));
+                continue;
+            };
             let outputs = match Control::of(program).observe(address) {
                 Some(input) => offline.deliver(address, &input)?,
                 None => &[],
@@ -77,19 +88,51 @@ pub(crate) fn load_part(plan: &Plan, saved: &Saved) -> Result<Offline, Error> {
 
 /// Also returns what is lost, if the part is salvaged.
 pub(crate) fn load_with_loss(plan: &Plan, saved: &Saved) -> Result<(Offline, String), Error> {
+    load_heirs(&saved.system, saved, &heirs(plan, saved)?)
+}
+
+/// The address of each saved process that has a program, and what takes its state over.
+fn heirs<'s>(plan: &Plan, saved: &'s Saved) -> Result<Vec<(&'s str, Origin)>, Error> {
     let mut heirs = Vec::new();
     for (address, kind) in &saved.part.kinds {
         let member = member_for(plan, address, kind)?;
-        let mut options = member.options.clone();
+        let (program, mut options) = if plan.has_program(member.kind) {
+            (plan.programs[member.kind].clone(), member.options.clone())
+        } else if let Some(version) = stored_version(saved, address)? {
+            let options = version.options();
+            (version.program, options)
+        } else {
+            continue;
+        };
         options.own_address = address.clone();
         let origin = Origin {
-            program: plan.programs[member.kind].clone(),
+            program,
             mode: plan.config.process[member.kind].mode,
             options: options.sealed(),
         };
         heirs.push((address.as_str(), origin));
     }
-    load_heirs(&saved.system, saved, &heirs)
+    Ok(heirs)
+}
+
+/// Rebuilds the state of a process without a program, which checks it. Returns the active version, if it is a service that has one.
+fn stored_version(saved: &Saved, address: &str) -> Result<Option<Version>, Error> {
+    let contents = match saved_contents(&saved.files, address) {
+        // Only the program that wrote a snapshot of format 1 can read it.
+        Err(Error::Files(Lost::Process(_, RecoverError::Data(RecoveryError::Version)))) => {
+            say(format!(
+                "warning: only the checksums of `{address}` are verified, because its snapshot has another format; `pasc backup --check` loads it"
+            ));
+            return Ok(None);
+        }
+        contents => contents?,
+    };
+    let stored = contents.bytes_variable(module::VERSION);
+    let Some(bytes) = stored.filter(|bytes| !bytes.is_empty()) else {
+        return Ok(None);
+    };
+    let unknown = || io::Error::other(pasc_service::Error::UnknownActiveVersion.to_string());
+    Ok(Some(Version::from_bytes(bytes).ok_or_else(unknown)?))
 }
 
 pub(crate) fn load_heirs(

@@ -1,6 +1,7 @@
 //! What the operator sees over HTTP and in the log.
 
 use crate::common::{Cluster, PATIENCE, connect, file, free_ports, http, pasc, until};
+use std::process::Stdio;
 
 #[test]
 #[ignore = "second tier: slow"]
@@ -86,4 +87,54 @@ fn a_notice_becomes_one_line_with_a_timestamp() {
         .unwrap();
     assert!(humantime::parse_rfc3339(time).is_ok(), "{line}");
     assert_eq!(text, "p1: one\\nerror: two");
+}
+
+#[test]
+fn all_are_ready_only_if_each_node_answers_for_itself() {
+    let cluster = Cluster::of_probes("all_ready", 3);
+    let _majority = [cluster.start(1), cluster.start(2)];
+    until("two ready nodes", || {
+        let summary = "the cluster serves: 2 of 3 members ready, 1 unknown\n";
+        cluster.status().starts_with(summary)
+    });
+    cluster.expect("status --ready --json", 1, "2 of 3 members ready");
+    cluster.expect("status --wait 1s", 2, "--ready");
+
+    let mut waiting = cluster.command("status --ready --wait 120s --json");
+    let waiting = waiting.stdout(Stdio::piped()).spawn().unwrap();
+    let _third = cluster.start(3);
+    let waited = waiting.wait_with_output().unwrap();
+    let nodes: serde_json::Value = serde_json::from_slice(&waited.stdout).unwrap();
+    assert!(waited.status.success() && nodes[2]["ready"] == true);
+
+    let doubled = format!("nodes.listen.p3 = '{}'", cluster.address(1));
+    let mistaken = cluster.with("mistaken.toml", &doubled);
+    mistaken.expect("status --ready", 1, "2 of 3 members ready");
+
+    // The nodes of this cluster have the same names and processes.
+    let other = Cluster::of_probes("all_ready_too", 3);
+    let _others = [1, 2, 3].map(|node| other.start(node));
+    for ready in [&cluster, &other] {
+        until("an identity on each node", || {
+            let status = ready.run("status --ready --json");
+            status.code == 0 && !status.out.contains("\"identity\": null")
+        });
+    }
+    let foreign = format!("nodes.listen.p3 = '{}'", other.address(3));
+    let mixed = cluster.with("mixed.toml", &foreign);
+    mixed.expect("status", 0, "the members do not form one cluster");
+    mixed.expect("status --ready", 1, "p3 is not ready");
+}
+
+#[test]
+fn status_and_backup_need_no_source() {
+    let cluster = Cluster::of_probes("no_source", 1);
+    let node = cluster.connect(1, &[]);
+    node.ask("add");
+    std::fs::remove_file(cluster.path("probe.pasc")).unwrap();
+    cluster.expect("status --ready --wait 120s", 0, "p1 is ready");
+    cluster.expect("backup saved", 0, "p1 loaded");
+    cluster.expect("backup saved --check", 5, "probe.pasc");
+    file(&cluster.folder, "probe.pasc", include_str!("probe.pasc"));
+    cluster.expect("backup saved --check", 0, "intact");
 }

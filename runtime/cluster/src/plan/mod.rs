@@ -44,6 +44,8 @@ pub struct Plan {
     pub derived: Vec<u8>,
     /// Whether to wait until the node's own names lead to this machine.
     waits_for_names: bool,
+    /// The kinds of processes whose programs have not been read.
+    placeholders: Vec<usize>,
 }
 
 impl Plan {
@@ -62,7 +64,35 @@ impl Plan {
             secrets: Vec::new(),
             derived: Vec::new(),
             waits_for_names: true,
+            placeholders: Vec::new(),
         })
+    }
+
+    /// A plan that only serves to ask running nodes. For the kinds in `placeholders`, `programs` does not hold the real program, so
+    /// their parameters are neither checked nor passed on.
+    #[doc(hidden)]
+    pub fn to_ask(
+        path: &Path,
+        config: Config,
+        programs: Vec<Program>,
+        placeholders: Vec<usize>,
+    ) -> Result<Plan, Failed> {
+        let mut bare = config.clone();
+        for &kind in &placeholders {
+            bare.process[kind].params.clear();
+            bare.process[kind].secrets.clear();
+        }
+        Ok(Plan {
+            config,
+            placeholders,
+            ..Plan::new(path, bare, programs)?
+        })
+    }
+
+    /// Whether [`Plan::programs`] holds the real program of this kind of process.
+    #[doc(hidden)]
+    pub fn has_program(&self, kind: usize) -> bool {
+        !self.placeholders.contains(&kind)
     }
 
     /// Encodes the plan for a restart of the same binary.
@@ -207,6 +237,7 @@ impl Plan {
 
     /// The processes of a node, each with a new hash key and random seed.
     pub fn residents(&self, node: usize) -> Vec<Resident> {
+        debug_assert!(self.placeholders.is_empty(), "a placeholder cannot run");
         let resident = |(member, kind): (&Member, &Kind)| {
             let options = Options {
                 hash_key: secret(),
@@ -250,6 +281,7 @@ impl Plan {
         extras.has_addresses = settings.has_addresses;
         extras.deferring = settings.deferring;
         extras.heals = settings.heals;
+        extras.options = settings.options;
         let mut peers = Vec::new();
         for (other, peer) in (0..).filter(|other| *other != node).zip(settings.peers) {
             let (name, processes) = (peer.name, peer.processes);

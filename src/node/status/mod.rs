@@ -1,5 +1,8 @@
 //! `pasc status` and `pasc watch`: what the nodes of a cluster tell of themselves.
 
+mod readiness;
+mod repetitions;
+
 use super::logging::escaped;
 use super::{roll, waiting_deploy};
 use crate::load::cluster;
@@ -7,7 +10,10 @@ use clap::Args;
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, print};
+use pasc_console::report::say;
 use pasc_host::Span;
+use readiness::{Readiness, State};
+use repetitions::Said;
 use serde_json::{Map, Value as Json, json};
 use std::collections::HashMap;
 use std::fmt::Write as _;
@@ -16,6 +22,8 @@ use std::time::{Duration, Instant};
 
 /// Goes to the top left corner of a terminal and clears it.
 const CLEAR: &str = "\x1b[H\x1b[2J";
+/// The time between two questions of `--wait`.
+const PAUSE: Duration = Duration::from_millis(200);
 
 #[derive(Args)]
 pub(crate) struct StatusArgs {
@@ -24,6 +32,12 @@ pub(crate) struct StatusArgs {
     /// Print all details that the nodes report, as a JSON array
     #[arg(long)]
     json: bool,
+    /// Exit 0 only if all members are ready, and otherwise 1
+    #[arg(long)]
+    ready: bool,
+    /// Wait up to this long for all members to be ready
+    #[arg(long, value_name = "DURATION", requires = "ready", value_parser = Span::parse)]
+    wait: Option<Span>,
     /// Override a setting of the cluster file, such as `nodes.port=9000`
     #[arg(long, value_name = "KEY=VALUE")]
     set: Vec<String>,
@@ -44,22 +58,36 @@ pub(crate) struct WatchArgs {
     set: Vec<String>,
 }
 
-/// Shows all nodes once. Exits 1 if one does not answer, unless it is no member.
+/// Shows all nodes once. Exits 1 if a member does not answer or, with `--ready`, is not ready.
 pub(crate) fn status(args: &StatusArgs) -> Result<Code, Failed> {
-    let plan = cluster::plan(&args.cluster, &args.set)?;
-    let nodes = Nodes::ask(&plan)?;
-    print(match args.json {
-        true => format!("{:#}\n", nodes.json()),
-        false => nodes.table(None),
-    })?;
-    let mut answers = nodes.answers.iter();
-    let all_answer = answers.all(|(name, answer)| answer.is_ok() || nodes.outsiders.contains(name));
-    Ok(if all_answer { Code::Done } else { Code::Found })
+    let plan = cluster::plan_to_ask(&args.cluster, &args.set)?;
+    let wait = Duration::from_micros(args.wait.map_or(0, |span| span.0));
+    let began = Instant::now();
+    let mut nodes = Nodes::ask(&plan)?;
+    while !nodes.readiness.are_all_ready() && began.elapsed() < wait {
+        std::thread::sleep(PAUSE.min(wait.saturating_sub(began.elapsed())));
+        nodes = Nodes::ask(&plan)?;
+    }
+    let succeeds = if args.ready {
+        nodes.readiness.are_all_ready()
+    } else {
+        let mut answers = nodes.answers.iter();
+        answers.all(|(name, answer)| answer.is_ok() || nodes.outsiders.contains(name))
+    };
+    if args.json {
+        print(format!("{:#}\n", nodes.json()))?;
+        if args.ready && !succeeds {
+            say(nodes.readiness.summary());
+        }
+    } else {
+        print(nodes.describe(None))?;
+    }
+    Ok(if succeeds { Code::Done } else { Code::Found })
 }
 
 /// Shows all nodes again and again, with rates.
 pub(crate) fn watch(args: &WatchArgs) -> Result<Code, Failed> {
-    let plan = cluster::plan(&args.cluster, &args.set)?;
+    let plan = cluster::plan_to_ask(&args.cluster, &args.set)?;
     let mut out = Standard::new();
     let mut before: Option<Nodes> = None;
     let mut looks = 0;
@@ -69,7 +97,7 @@ pub(crate) fn watch(args: &WatchArgs) -> Result<Code, Failed> {
         }
         looks += 1;
         let nodes = Nodes::ask(&plan)?;
-        out.write(format!("{CLEAR}{}", nodes.table(before.as_ref())).as_bytes())?;
+        out.write(format!("{CLEAR}{}", nodes.describe(before.as_ref())).as_bytes())?;
         out.flush()?;
         before = Some(nodes);
     }
@@ -79,8 +107,7 @@ pub(crate) fn watch(args: &WatchArgs) -> Result<Code, Failed> {
 /// What all nodes answered, and when.
 struct Nodes {
     answers: Vec<(String, Result<Json, String>)>,
-    /// The nodes that run none of the processes that the cluster file lists for them.
-    strangers: Vec<String>,
+    readiness: Readiness,
     /// The nodes in the cluster file that have left, or have not joined yet.
     outsiders: Vec<String>,
     at: Instant,
@@ -88,20 +115,12 @@ struct Nodes {
 
 impl Nodes {
     fn ask(plan: &Plan) -> Result<Nodes, Failed> {
-        let (mut answers, mut strangers, mut outsiders) = (Vec::new(), Vec::new(), Vec::new());
-        for entry in roll::call(plan)? {
-            let listed = entry.index.zip(entry.answer.as_ref().ok());
-            if entry.is_outside() {
-                outsiders.push(entry.node.clone());
-            } else if listed.is_some_and(|(index, status)| is_stranger(plan, index, status)) {
-                strangers.push(entry.node.clone());
-            }
-            answers.push((entry.node, entry.answer));
-        }
+        let entries = roll::call(plan)?;
+        let outsiders = entries.iter().filter(|entry| entry.is_outside());
         Ok(Nodes {
-            answers,
-            strangers,
-            outsiders,
+            readiness: Readiness::of(&entries),
+            outsiders: outsiders.map(|entry| entry.node.clone()).collect(),
+            answers: Vec::from_iter(entries.into_iter().map(|entry| (entry.node, entry.answer))),
             at: Instant::now(),
         })
     }
@@ -142,6 +161,60 @@ impl Nodes {
         })
     }
 
+    /// Whether the cluster serves, a table of the processes, and the health of each node.
+    fn describe(&self, before: Option<&Nodes>) -> String {
+        let mut text = format!("{}\n{}", self.readiness.summary(), self.table(before));
+        let mut said = Said::default();
+        for (name, answer) in &self.answers {
+            for line in self.lines(name, answer, &mut said) {
+                // Writing to a String cannot fail.
+                let _ = writeln!(text, "{} {}", escaped(name), escaped(&line));
+            }
+        }
+        let members = self
+            .answers
+            .iter()
+            .filter(|(name, _)| !self.outsiders.contains(name));
+        let members =
+            Vec::from_iter(members.map(|(name, answer)| (name.as_str(), answer.as_ref().ok())));
+        for line in waiting_deploy::explain(&members) {
+            let _ = writeln!(text, "{}", escaped(&line));
+        }
+        text
+    }
+
+    /// What to say about one node, after its name.
+    fn lines(&self, name: &str, answer: &Result<Json, String>, said: &mut Said) -> Vec<String> {
+        let status = match answer {
+            Ok(status) => status,
+            Err(_) if self.outsiders.iter().any(|outsider| outsider == name) => {
+                return vec!["is not a member, and is not running".to_owned()];
+            }
+            Err(error) => {
+                return vec![match self.witness_of_busy(name) {
+                    Some(peer) => format!("is too busy to answer, as it has told {peer}"),
+                    None => format!("does not answer: {}", said.shorten(error)),
+                }];
+            }
+        };
+        let verdict = match self.readiness.state(name) {
+            Some(State::Stranger) => {
+                return vec![said.shorten(
+                    "runs other processes than the cluster file lists; does another server use its port?",
+                )];
+            }
+            Some(State::OtherNode(other)) => {
+                return vec![format!("is not ready: `{other}` answers at its address")];
+            }
+            Some(State::OtherIdentity(other)) => Some(format!(
+                "is not ready: it serves under another cluster identity than {other}"
+            )),
+            Some(State::Refused(other)) => Some(format!("is not ready: {other} refuses it")),
+            _ => own_verdict(status, said),
+        };
+        verdict.into_iter().chain(warnings(status, said)).collect()
+    }
+
     fn table(&self, before: Option<&Nodes>) -> String {
         let number = |process: &Map<String, Json>, name: &str| {
             process.get(name).and_then(Json::as_u64).unwrap_or(0)
@@ -175,56 +248,29 @@ impl Nodes {
                 observed(process),
             ]);
         }
-        let mut text = aligned(&rows);
-        for (name, answer) in &self.answers {
-            let lines = match answer {
-                Ok(status) => health(status),
-                Err(_) if self.outsiders.contains(name) => {
-                    vec!["is not a member, and is not running".to_owned()]
-                }
-                Err(error) => vec![match self.witness_of_busy(name) {
-                    Some(peer) => format!("is too busy to answer, as it has told {peer}"),
-                    None => format!("does not answer: {error}"),
-                }],
-            };
-            let stranger = "runs other processes than the cluster file lists; does another server use its port?";
-            let warning = self.strangers.contains(name).then(|| stranger.to_owned());
-            for line in lines.into_iter().chain(warning) {
-                // Writing to a String cannot fail.
-                let _ = writeln!(text, "{name} {}", escaped(&line));
-            }
-        }
-        let members = self
-            .answers
-            .iter()
-            .filter(|it| !self.outsiders.contains(&it.0));
-        let members =
-            Vec::from_iter(members.map(|(name, answer)| (name.as_str(), answer.as_ref().ok())));
-        for line in waiting_deploy::explain(&members) {
-            let _ = writeln!(text, "{}", escaped(&line));
-        }
-        text
+        aligned(&rows)
     }
 }
 
-fn is_stranger(plan: &Plan, node: usize, status: &Json) -> bool {
-    let is_listed = |process: &Json| plan.on(node).any(|it| process["address"] == it.0.address);
-    let processes = status["processes"].as_array();
-    // A node that is still recovering reports no processes.
-    processes.is_some_and(|all| !all.is_empty() && !all.iter().any(is_listed))
-}
-
+/// The field in which a program says why it cannot serve.
+const PROBLEM: &str = "problem";
 /// The field in which a program names a problem that does not keep it from serving.
 const WARNING: &str = "warning";
 
-/// Whether a node is ready, and whom it refuses. Nodes of earlier releases report neither.
-fn health(status: &Json) -> Vec<String> {
+/// Whether a node says that it is ready. Nodes of early releases do not.
+fn own_verdict(status: &Json, said: &mut Said) -> Option<String> {
+    if status["ready"].as_bool()? {
+        return Some("is ready".to_owned());
+    }
+    let problems = status["problems"].as_array().into_iter().flatten();
+    let problems = problems.filter_map(Json::as_str);
+    let problems = Vec::from_iter(problems.map(|problem| said.shorten(problem)));
+    Some(format!("is not ready: {}", problems.join("; ")))
+}
+
+/// Whom a node refuses, and what else needs attention.
+fn warnings(status: &Json, said: &mut Said) -> Vec<String> {
     let list = |name: &str| status[name].as_array().into_iter().flatten();
-    let problems: Vec<&str> = list("problems").filter_map(Json::as_str).collect();
-    let readiness = status["ready"].as_bool().map(|is_ready| match is_ready {
-        true => "is ready".to_owned(),
-        false => format!("is not ready: {}", problems.join("; ")),
-    });
     let links = || list("links").filter(|link| link["outside"] != true);
     let refusals = links().filter_map(|link| {
         Some(format!(
@@ -252,20 +298,23 @@ fn health(status: &Json) -> Vec<String> {
             bytes.div_ceil(1 << 20)
         ))
     });
-    readiness
-        .into_iter()
-        .chain(refusals)
+    refusals
         .chain(tls_problems)
         .chain(certificates)
         .chain(warnings)
+        .map(|line| said.shorten(&line))
         .chain(set_aside)
         .collect()
 }
 
-/// What the program tells of itself: the fields of all objects in a process's status.
+/// What the program tells of itself: the fields of all objects in a process's status, without the texts that follow the table.
 fn observed(process: &Map<String, Json>) -> String {
-    let fields = process.values().filter_map(Json::as_object).flatten();
-    let fields = fields.filter(|(name, value)| *name != WARNING || !value.is_string());
+    let replies = || process.values().filter_map(Json::as_object);
+    let is_ready = |reply: &Map<String, Json>| reply.get("ready").and_then(Json::as_bool);
+    let cannot_serve = replies().find_map(is_ready) == Some(false);
+    let follows_table = |name: &str| name == WARNING || name == PROBLEM && cannot_serve;
+    let fields = replies().flatten();
+    let fields = fields.filter(|(name, value)| !follows_table(name) || !value.is_string());
     let fields = fields.map(|(name, value)| format!("{name} {value}"));
     fields.collect::<Vec<_>>().join(", ")
 }
