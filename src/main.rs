@@ -116,6 +116,8 @@ enum Command {
     Backup(node::backup::BackupArgs),
     /// Restore the data directory of a node from a backup or a dump
     Restore(node::backup::RestoreArgs),
+    /// Say which of several backups and directories holds all writes of the others
+    Compare(node::compare::CompareArgs),
     /// Write the data of a backup or a stopped node as JSON Lines
     Dump(node::backup::DumpArgs),
     /// Check the files of Apache ZooKeeper, export data for it, or confirm fewer members
@@ -233,6 +235,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Watch(args) => node::status::watch(args),
         Command::Cert(args) => node::cert::cert(args),
         Command::Backup(args) => node::backup::backup(args),
+        Command::Compare(args) => node::compare::compare(args),
         Command::Dump(args) => node::backup::dump(args),
         Command::Restore(args) => node::backup::restore(args),
         #[cfg(feature = "redis")]

@@ -5,11 +5,11 @@ use clap::{Command, CommandFactory};
 use std::collections::BTreeSet;
 
 /// These commands reach no cluster and no data directory, or only read them.
-const HARMLESS: &str = "build check completions demo disasm explain explore fmt inject listing lsp man model new profile run verify sim snapshot \
+const HARMLESS: &str = "build check compare completions demo disasm explain explore fmt inject listing lsp man model new profile run verify sim snapshot \
                         status test trace watch";
 
 /// Commands with all their options, or single options. Each has the reason why the simulator does without it.
-const EXCUSED: [(&str, &str); 9] = [
+const EXCUSED: [(&str, &str); 10] = [
     (
         "send, bench",
         "they are clients, like the simulator's callers",
@@ -32,8 +32,8 @@ const EXCUSED: [(&str, &str); 9] = [
         "they change nothing, or choose among processes that a service does not have",
     ),
     (
-        "backup --set, restore --set, up --set, up --no-optimise, serve --set, serve --no-optimise, serve --param, serve --limit, \
-         serve --nodes, serve --data, serve --config, serve --reconfig",
+        "backup --set, restore --set, up --set, up --no-optimise, serve --set, serve --no-optimise, serve --limit, \
+         serve --nodes, serve --config, serve --reconfig",
         "they only make the cluster file, which the simulator takes as it is",
     ),
     (
@@ -41,6 +41,10 @@ const EXCUSED: [(&str, &str); 9] = [
          serve --client-tls, serve --client-certificates, serve --client-authority, serve --token-file, serve --expose, serve --allow-host, \
          serve --allow-origin, serve --super-digest-file, serve --password-file",
         "they decide who can connect, and the simulator has no sockets",
+    ),
+    (
+        "restore --force, serve --force",
+        "they ask for the loss that the simulator looks for; tests/servers/slips.py tries them",
     ),
     (
         "serve --log, serve --two-cores",

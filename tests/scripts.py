@@ -23,9 +23,13 @@ SHORT = {
     "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 1 --patience 120"],
     # On a fresh machine, these first wait for the last release to be built.
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2", "tests/services/upgrade.py"],
-    "old-data": ["tests/services/slips.py upgrade", "tests/services/deploys.py upgrade", "tests/services/restores.py released_load"],
+    "old-data": [
+        "tests/services/slips.py upgrade released_addresses",
+        "tests/services/deploys.py upgrade",
+        "tests/services/restores.py released_load",
+    ],
     "members": [f"{ZOOKEEPER}/resize.py files", f"{ZOOKEEPER}/resize.py reconfig"],
-    "slips": [f"{ZOOKEEPER}/slips.py", f"{ZOOKEEPER}/crowded.py"],
+    "slips": [f"{ZOOKEEPER}/slips.py", f"{ZOOKEEPER}/crowded.py", "tests/servers/slips.py"],
     "advice": [
         "tests/advice/follow.py certificates backups:restore_one_or_all directories:damaged_files directories:retired_process"
         " directories:process_returns_late handover:lost_state_alone handover:lost_state_of_member handover:two_histories"
@@ -50,7 +54,7 @@ SHORT = {
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services/members.py counter growth"],
-    "ids": ["tests/services/slips.py wrong_id moving outvoted split_history half_lost replacements"],
+    "ids": ["tests/services/slips.py wrong_id moving moving_by_lists mistyped staging outvoted split_history half_lost replacements"],
     "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
     "guards": ["tests/services/deploys.py invariants reports waiting"],
     "restores": [

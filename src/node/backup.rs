@@ -1,8 +1,10 @@
 //! `pasc backup`, `pasc dump` and `pasc restore`.
 
+use super::logging::escaped;
 use crate::load::cluster;
 use clap::Args;
 use pasc_backup::commands::{self, Choices, DumpRequest, RestoreRequest};
+use pasc_backup::differences::Difference;
 use pasc_backup::environment::ThisMachine;
 use pasc_backup::{Archive, Figures, Restored, Take};
 use pasc_cluster::Plan;
@@ -10,6 +12,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{grouped, say};
 use pasc_host::Span;
+use pasc_run::load::builtin::is_builtin;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, UNIX_EPOCH};
 
@@ -35,6 +38,24 @@ Examples:
   For `pasc serve`, add `--restore` to the usual options:
     pasc serve zookeeper --config zoo.cfg --restore monday.backup";
 
+/// `pasc serve` derives these parameters from the list of members, the ports and the directories.
+const MACHINE_PARAMS: [&str; 14] = [
+    "id",
+    "server_id",
+    "members",
+    "first_members",
+    "servers",
+    "founds_alone",
+    "holds_answers",
+    "config_version",
+    "data_dir",
+    "data_log_dir",
+    "quoted_directory",
+    "client_port",
+    "secure_client_port",
+    "admin_port",
+];
+
 #[derive(Args)]
 #[command(after_help = BACKUP_EXAMPLES)]
 pub(crate) struct BackupArgs {
@@ -54,7 +75,7 @@ pub(crate) struct BackupArgs {
     /// Write the backup even if acknowledged writes may be missing, as without a quorum
     #[arg(long)]
     force: bool,
-    /// Replace the file if it exists
+    /// Replace the file if it exists; the backup of another cluster is kept as FILE.kept-N
     #[arg(long)]
     replace: bool,
     /// Verify only the checksums of the new backup; loading it takes as much memory as a node does
@@ -87,6 +108,9 @@ pub(crate) struct RestoreArgs {
     /// Leave a service with the program in the backup, instead of converting its state for the given one
     #[arg(long, conflicts_with = "rejoin")]
     pub(crate) keep_program: bool,
+    /// Go ahead even if the old cluster still serves, the members could split, or the source has never had data
+    #[arg(long, conflicts_with = "rejoin")]
+    pub(crate) force: bool,
     /// Override a setting of the cluster file, such as `nodes.directory=/data`
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
@@ -130,7 +154,11 @@ pub(crate) fn dump(args: &DumpArgs) -> Result<Code, Failed> {
 
 /// Takes or checks a backup.
 pub(crate) fn backup(args: &BackupArgs) -> Result<Code, Failed> {
-    let plan = &cluster::plan(&args.cluster, &args.set)?;
+    let plan = &if args.check {
+        cluster::plan(&args.cluster, &args.set)?
+    } else {
+        cluster::plan_to_ask(&args.cluster, &args.set)?
+    };
     let (archive, figures) = if args.check {
         commands::check(plan, &args.file)?
     } else {
@@ -208,6 +236,7 @@ pub(super) fn restore_into(
             rejoins: args.rejoin,
             replaces: args.replace,
             keeps_program: args.keep_program,
+            forces: args.force,
         },
         before_change,
     };
@@ -218,7 +247,8 @@ pub(super) fn restore_into(
         return Ok(Code::Done);
     }
     warn_of_gaps(&summary.gaps);
-    if summary.is_converted {
+    let findings = &summary.findings;
+    if findings.is_converted {
         say("converted the state for the given program and settings, which every member needs");
     }
     if args.keep_program {
@@ -226,21 +256,21 @@ pub(super) fn restore_into(
             "warning: the backup's own program will run, and fire its timers, until a deploy replaces it",
         );
     }
-    if summary.members.len() > 1 {
-        let members = summary.members.join(", ");
+    if findings.members.len() > 1 {
+        let members = Vec::from_iter(findings.members.iter().map(String::as_str)).join(", ");
         say(format!("the new cluster counts {members} as its members"));
     }
-    for node in &summary.newcomers {
-        say(format!(
-            "warning: {node} is no member in the backup, but will vote in the new cluster. If it was removed, repeat this restore with `--replace` and a list without it; `--members` takes ids, as in `2=host2,3=host3,4=host4`"
-        ));
+    for difference in &findings.differences {
+        if !describes_machine(plan, difference) {
+            say(format!("warning: {}", escaped(&difference.to_string())));
+        }
     }
-    for node in &summary.survivors {
+    for node in &findings.survivors {
         say(format!(
             "warning: {node} is still running in the old cluster"
         ));
     }
-    if !summary.survivors.is_empty() {
+    if !findings.survivors.is_empty() {
         say(
             "to keep the running cluster and its writes, undo this restore: move the restored directory away, and give the old state its name again",
         );
@@ -258,6 +288,16 @@ pub(super) fn restore_into(
         });
     }
     Ok(Code::Done)
+}
+
+/// Whether a difference is in a parameter of a built-in server that only repeats the members, or that each machine has for itself.
+fn describes_machine(plan: &Plan, difference: &Difference) -> bool {
+    let Difference::Setting { process, name, .. } = difference else {
+        return false;
+    };
+    let mut kinds = plan.config.process.iter();
+    MACHINE_PARAMS.contains(&name.as_str())
+        && kinds.any(|kind| kind.name == *process && is_builtin(kind.program.as_ref()))
 }
 
 fn report(restored: Restored) {

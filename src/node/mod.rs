@@ -3,6 +3,7 @@
 pub(crate) mod backup;
 pub(crate) mod bench;
 pub(crate) mod cert;
+pub(crate) mod compare;
 mod derived;
 mod logging;
 pub(crate) mod members;

@@ -41,6 +41,10 @@ const COUNTS: &[(&str, &str)] = &[
     ("former_directories", "- starts in a former directory"),
     ("rejoins", "- members restored into their cluster"),
     ("wrong_lists", "- starts with a wrong list of members"),
+    (
+        "refused_old_lists",
+        "- restores that refused an old list of members",
+    ),
     ("time_resets", "- resets of the time"),
     ("backups", "- backups"),
     ("dumps", "- dumps"),

@@ -20,11 +20,8 @@ use std::path::{Path, PathBuf};
 
 /// What the operator deploys if the user names no version: a name, and what is added to the program. `NEXT` is the number of its next
 /// migration.
-const VARIANTS: [(&str, &str); 4] = [
-    (
-        "a version with one more variable",
-        "state { added_by_simulator: int = 0 }",
-    ),
+const VARIANTS: [(&str, &str); 5] = [
+    ("a version with one more variable and a `--param`", ADDITION),
     (
         "a version whose upgrade fails",
         "state { failed_in_simulator: int = 0 }\non upgrade { assert failed_in_simulator != 0 }",
@@ -40,7 +37,14 @@ const VARIANTS: [(&str, &str); 4] = [
         "a version whose migration never ends",
         "migration NEXT endless { while now >= 0s {} }",
     ),
+    (
+        "a version with one more variable, but without its `--param`",
+        ADDITION,
+    ),
 ];
+const ADDITION: &str = "state { added_by_simulator: int = 0 }\nparam given_by_simulator: int = 0";
+/// The first variant gets this value for its parameter.
+const GIVEN_PARAM: (&str, &str) = ("given_by_simulator", "1");
 
 /// A replay file keeps these in its table `[service]`.
 #[derive(Args, Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -156,6 +160,10 @@ impl ServiceArgs {
             own.param.retain(|(name, _)| {
                 has(&versions[index], name) || !versions.iter().any(|it| has(it, name))
             });
+            if index == 1 && self.upgrade.is_empty() {
+                own.param
+                    .push((GIVEN_PARAM.0.to_owned(), GIVEN_PARAM.1.to_owned()));
+            }
             files.push(own.add_lists(path, &mut versions[index], settings)?);
         }
         let (config, additions, programs) =

@@ -79,7 +79,8 @@ def loading_while_others_run():
         pasc(first, "dump", backup, "saved.jsonl")
         dump = first.directory / "saved.jsonl"
         first.stop()
-        report = restore(first, dump, "--replace")
+        force = named(restore(first, dump, "--replace", succeeds=False), "To restore while they run, add `(.*?)`")
+        report = restore(first, dump, "--replace", force)
         for name in ("n2", "n3"):
             says(report, f"{name} is still running in the old cluster")
         says(report, "to give up those writes, stop the running nodes now, restore them in the same way")
@@ -91,14 +92,15 @@ def loading_while_others_run():
 
 
 def restore_repeated_by_mistake():
-    """The restored cluster has accepted writes, and then the restore is run again on one member."""
+    """The restored cluster has accepted writes, and then the restore is forced again on one member."""
     with notebook(3) as (members, backup):
         first, second, last = members
         restore_all(members, backup)
         first.send("Add", note="since")
         for starts in (False, True):
             last.stop()
-            report = restore(last, backup, "--replace")
+            says(restore(last, backup, "--replace", succeeds=False), "n1, n2 are still running in a cluster that this restore would undo")
+            report = restore(last, backup, "--replace", "--force")
             says(report, "move the restored directory away, and give the old state its name again")
             assert "restore the other nodes" not in report
             if starts:

@@ -1,7 +1,8 @@
 #!/usr/bin/env python3
 """Breaks a service of three members, and repairs it with the commands of docs/operating/recovery.md. Needs namespaces.
 
-The harness stands in for `systemctl`, and `cp` for `scp`. All other commands run as the page has them."""
+The harness stands in for `systemctl`, and `cp` for `scp`. All other commands run as the page has them. The service is new, unless the
+environment variable `HISTORY` says that it has `grown` from one member, or has been `restored` before."""
 
 import contextlib
 import os
@@ -137,6 +138,29 @@ class Shop:
         self.roll(program)
         wait_for("the switch", lambda: self.members[0].status().count("waits_for_upgrade false") == 3)
 
+    def grow(self, stack):
+        """Each member starts with those before it in its list. As the page says, its next start has the whole list."""
+        first = self.members[0]
+        for number, member in enumerate(self.members, 1):
+            whole = member.flags[1]
+            member.flags[1] = ",".join(whole.split(",")[:number])
+            member.start()
+            member.flags[1] = whole
+            stack.callback(member.kill)
+            if number > 1:
+                first.pasc("members", CLUSTER, "add", number, f"127.0.0.1:{member.node_port}", "--wait=3m")
+            member.wait()
+
+    def restore_backup(self):
+        first = self.members[0]
+        self.execute(first, f"pasc backup {CLUSTER} sunday.backup", 0)
+        for member in self.members:
+            member.stop()
+        for member in self.members:
+            member.restore(first.directory / "sunday.backup")
+        for member in self.members:
+            member.start()
+
     def back_up(self):
         self.execute(self.members[0], f"pasc backup {CLUSTER} monday.backup", 0)
 
@@ -144,8 +168,16 @@ class Shop:
 @contextlib.contextmanager
 def running(shop=None):
     shop = shop or Shop()
-    with serving(shop.members):
+    history = os.environ.get("HISTORY")
+    assert history in (None, "grown", "restored"), history
+    with contextlib.ExitStack() as stack:
+        if history == "grown":
+            shop.grow(stack)
+        else:
+            stack.enter_context(serving(shop.members))
         shop.order()
+        if history == "restored":
+            shop.restore_backup()
         wait_until_caught_up(shop.members)
         yield shop, *shop.members
 
@@ -188,20 +220,51 @@ def lost_disk():
 
 def two_lost_disks():
     with running() as (shop, first, second, third):
+        shop.back_up()
+        shop.order()
+        wait_until_caught_up(shop.members)
         for member in (second, third):
             member.kill()
             member.wipe()
         for member in (second, third):
             member.start()
         sees("a-majority-lost-their-disks", "If half of the members or more have lost their files", first.status)
-        stop, copy, restore, start = blocks("a-majority-lost-their-disks")
         # The second attempt must keep the order that was placed after the first.
         for _ in range(2):
-            shop.run(stop)
-            shop.run(copy, [first])
-            shop.run(restore)
-            shop.run(start)
+            assert restore_best(shop) != "rescue/monday.backup"
+            (first.directory / "monday.backup").unlink()
+            shop.back_up()
             shop.check()
+
+
+def stale_survivor():
+    """The only member with its disk has missed the writes before the backup, but has run since."""
+    with running() as (shop, first, second, third):
+        third.stop()
+        shop.order()
+        shop.back_up()
+        for member in (first, second):
+            member.kill()
+            member.wipe()
+        for member in shop.members:
+            member.start()
+        sees("no-quorum", "no quorum: no leader is in contact with this server and a majority", third.status)
+        assert restore_best(shop) == "rescue/monday.backup"
+        shop.check()
+
+
+def chosen_by(outputs):
+    return re.search(r"(?m)^(\S+) holds all writes of the others", outputs[0])[1]
+
+
+def restore_best(shop):
+    stop, compare, copy, restore, start = blocks("a-majority-lost-their-disks")
+    shop.run(stop)
+    source = chosen_by(shop.run(compare, shop.members[:1]))
+    shop.run(copy.replace("rescue/n1", source), shop.members[:1])
+    shop.run(restore)
+    shop.run(start)
+    return source
 
 
 def wrong_id():
@@ -320,21 +383,21 @@ def failing_timer():
 def destructive_timer():
     shop = Shop()
     shop.write("shop.pasc", SHOP.replace("sweeps += 1", "for id in 1..3 { orders.remove(id) }\n set sweep in 100ms"))
-    with running(shop) as (_, first, second, _):
+    with running(shop) as (_, first, _, _):
         first.send("Order", id=0, note="old")
         shop.back_up()
         first.send("Order", id=0, note="new")
         shop.order()
         first.send("Sweep")
         wait_for("the damage", lambda: 1 not in first.send("Show")["ids"])
-        stop, dump, merge, restore, start = blocks("a-timer-destroys-data")
+        stop = blocks("a-majority-lost-their-disks")[0]
+        compare, merge, restore, start = blocks("a-timer-destroys-data")
         shop.run(stop)
-        times = [output.split()[0] for output in shop.run(dump)]
-        assert all(int(time) > 0 for time in times), times
-        # This member lacks the backup, so it must not produce a dump that repairs nothing.
-        shop.run(merge, [second], code=5)
-        assert not (second.directory / "rescue/merged.jsonl").exists()
-        shop.run(merge, [first])
+        source = chosen_by(shop.run(compare, [first]))
+        # Without the backup, the commands must not produce a dump that repairs nothing.
+        shop.run(merge.replace("monday.backup", "missing.backup"), [first], code=5)
+        assert not (first.directory / "rescue/merged.jsonl").exists()
+        shop.run(merge.replace("rescue/n1", source), [first])
         assert '"new"' in (first.directory / "rescue/orders.jsonl").read_text()
         shop.write("fixed.pasc", SHOP)
         shop.run(restore)
@@ -344,14 +407,16 @@ def destructive_timer():
         shop.check(ids=[0, *shop.ids, len(shop.ids) + 1], sweeps=1)
 
         # A second attempt keeps the order that was placed after the first, and the first attempt's files.
-        for block in (stop, dump, merge, restore, start):
-            shop.run(block, [first] if block == merge else None)
+        shop.run(stop)
+        shop.run(merge.replace("rescue/n1", chosen_by(shop.run(compare, [first]))), [first])
+        shop.run(restore)
+        shop.run(start)
         shop.check(ids=[0, *shop.ids, len(shop.ids) + 1], sweeps=1)
         assert list(first.directory.glob("rescue-*/now.jsonl"))
 
 
 def main():
-    disks = (lost_disk, two_lost_disks, full_disk)
+    disks = (lost_disk, two_lost_disks, stale_survivor, full_disk)
     every = (alerts, members_down, *disks, wrong_id, stuck_deploys, wrong_program, failing_timer, destructive_timer)
     scenarios = chosen_scenarios(__doc__, *every)
     isolate(needs_namespaces="full_disk" in scenarios)

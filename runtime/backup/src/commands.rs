@@ -12,7 +12,7 @@ use pasc_core::recovery::Error;
 use std::collections::BTreeSet;
 use std::path::Path;
 
-pub use crate::install::{Choices, Stopped};
+pub use crate::install::{Choices, Findings, Stopped};
 
 /// A backup, and the figures of each of its parts.
 pub type Checked = (Archive, Vec<Vec<Figures>>);
@@ -103,16 +103,9 @@ pub struct RestoreRequest<'r> {
 /// What the operator must know after a restore.
 pub struct RestoreSummary {
     pub is_dump: bool,
-    /// Whether a service's state was converted for the given program.
-    pub is_converted: bool,
     /// Whether the cluster has nodes that this command has not restored.
     pub has_other_nodes: bool,
-    /// Those of them that still run in the cluster which the restore replaces.
-    pub survivors: Vec<String>,
-    /// The nodes that vote in the new cluster, if it has a list of members.
-    pub members: Vec<String>,
-    /// Those of them that the source's cluster did not count.
-    pub newcomers: Vec<String>,
+    pub findings: Findings,
     /// The reasons why acknowledged writes may be missing.
     pub gaps: Vec<String>,
 }
@@ -134,8 +127,7 @@ pub fn restore(
         return Err(Failed::in_file(request.source, problem).into());
     }
     Installer::run(environment, plan, &nodes, choices, |installer| {
-        let survivors = installer.find_survivors();
-        let (completed, mut gaps) = if is_dump {
+        let (findings, mut gaps) = if is_dump {
             let dump = Dump::new(plan, &place, &installer.nodes())?;
             (
                 installer.install(&dump, request.before_change, &mut report)?,
@@ -149,27 +141,14 @@ pub fn restore(
                 archive.gaps.clone(),
             )
         };
-        gaps.extend(completed.is_behind.then(|| data::BEHIND.to_owned()));
-        let (old, new) = (&completed.old_voters, &completed.new_voters);
-        // A source from a cluster with other names says nothing about these members.
-        let newcomers = new.difference(old).filter(|_| !old.is_disjoint(new));
+        gaps.extend(findings.is_behind.then(|| data::BEHIND.to_owned()));
         Ok(RestoreSummary {
-            members: nodes_of(plan, new.iter()),
-            newcomers: nodes_of(plan, newcomers),
             is_dump,
-            is_converted: completed.is_converted,
             has_other_nodes: nodes.len() < plan.members.nodes.len(),
-            survivors,
+            findings,
             gaps,
         })
     })
-}
-
-/// The names of the nodes that run these processes, in the order of the cluster file.
-fn nodes_of<'a>(plan: &Plan, addresses: impl Iterator<Item = &'a String>) -> Vec<String> {
-    let node_of = |address: &String| plan.members.all.iter().find(|it| it.address == *address);
-    let nodes = BTreeSet::from_iter(addresses.filter_map(node_of).map(|it| it.node));
-    Vec::from_iter(nodes.iter().map(|it| plan.members.nodes[*it].clone()))
 }
 
 fn chosen_nodes(plan: &Plan, request: &RestoreRequest) -> Result<Vec<usize>, Failed> {

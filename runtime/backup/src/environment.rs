@@ -1,17 +1,24 @@
 //! What a command needs from outside: files, and running nodes. The simulator has its own, and so runs the same commands.
 
+use crate::owner::Owner;
+use crate::released;
 use pasc_cluster::{Plan, remote};
+use pasc_console::report::say;
 use pasc_console::unfinished::Unfinished;
+use pasc_core::identity::Identity;
 use pasc_core::storage::files::{Files, found, parent};
 use pasc_core::system::{Access, File, Metadata, System};
-use pasc_node::backup::TARGET;
-use std::io::{self, Read};
+use pasc_node::backup::{IDENTITY_TARGET, TARGET};
+use std::io::{self, ErrorKind, Read};
+use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
 /// How long a node may stay silent, beyond the time that it waits for its cluster.
 const PATIENCE: Duration = Duration::from_secs(15);
+/// A node whose loop is busy answers after two seconds, with its last report.
+const IDENTITY_PATIENCE: Duration = Duration::from_secs(4);
 
 pub trait Environment {
     /// Where a path leads. The clocks of that system must stand still, so that work can be repeated with the same result.
@@ -31,12 +38,50 @@ pub trait Environment {
         })
     }
 
-    /// The identity of the cluster that a node is running in, if it answers.
-    fn cluster_of(&self, plan: &Plan, node: usize) -> Option<String>;
+    /// What the node at this address says about itself, if one answers.
+    fn look_at(&self, plan: &Plan, node: &str, place: &str) -> Option<Running>;
+
+    /// Who must get the files that a restore writes into the directory of a node, unless it is the user who runs the command.
+    fn owner_of(&self, _directory: &Path) -> Option<Owner> {
+        None
+    }
+
+    fn warn(&self, _text: &str) {}
 
     /// What a node sends for a backup, after it has had this long to catch up.
     fn request_backup(&self, plan: &Plan, node: usize, wait: Duration)
     -> io::Result<Box<dyn Read>>;
+}
+
+/// A node that answers.
+#[derive(Clone)]
+pub enum Running {
+    Current(Box<Identity>),
+    /// 0.1.2 and earlier tell only the short form of their identity.
+    Released {
+        id: Option<String>,
+        is_ready: bool,
+    },
+}
+
+impl Running {
+    pub(crate) fn id(&self) -> Option<&str> {
+        match self {
+            Running::Current(identity) => identity.id(),
+            Running::Released { id, .. } => id.as_deref(),
+        }
+    }
+
+    /// Whether it runs in the cluster with this identity.
+    pub(crate) fn belongs_to(&self, cluster: Option<&Identity>) -> bool {
+        let Some(cluster) = cluster.filter(|cluster| cluster.id().is_some()) else {
+            return false;
+        };
+        match self {
+            Running::Current(own) => own.id().is_some() && own.shares_founder(cluster),
+            Running::Released { .. } => self.id() == cluster.id(),
+        }
+    }
 }
 
 /// A path on some machine.
@@ -96,6 +141,11 @@ pub struct NewFile {
 }
 
 impl NewFile {
+    /// Where it will be once it is complete.
+    pub(crate) fn place(&self) -> Place {
+        Place::new(&self.temporary.system, &self.path)
+    }
+
     pub(crate) fn finish(self) -> io::Result<()> {
         let Place { system, path } = &self.temporary;
         self.file.sync_all()?;
@@ -136,9 +186,21 @@ impl Environment for ThisMachine {
         })
     }
 
-    fn cluster_of(&self, plan: &Plan, node: usize) -> Option<String> {
-        let status = remote::status(&plan.endpoint(node).ok()?).ok()?;
-        status["identity"].as_str().map(str::to_owned)
+    fn look_at(&self, plan: &Plan, node: &str, place: &str) -> Option<Running> {
+        let address = place.to_socket_addrs().ok()?.next()?;
+        match remote::get(&address.into(), IDENTITY_TARGET, IDENTITY_PATIENCE) {
+            Ok(body) => serde_json::from_reader(body).ok().map(Running::Current),
+            Err(error) if error.kind() == ErrorKind::Other => released::look_at(plan, node, place),
+            Err(_) => None,
+        }
+    }
+
+    fn owner_of(&self, directory: &Path) -> Option<Owner> {
+        Owner::of(&[directory, parent(directory)])
+    }
+
+    fn warn(&self, text: &str) {
+        say(format!("warning: {text}"));
     }
 
     fn request_backup(

@@ -1,20 +1,26 @@
 //! The one way in which a restore writes the directories of nodes, whether its source is a backup, a directory or a dump.
 //!
 //! It marks the directories, so that no node starts meanwhile (`pending.rs`). For each node, it then loads the processes from the source,
-//! completes and converts the services among them, and verifies all that by a second run (`twice.rs`). One rename commits the directory.
-//! State that is already there is never deleted, only moved aside.
+//! completes and converts the services among them, and verifies all that by a second run (`twice.rs`). The checks of `guard.rs` come before
+//! the first change. One rename commits a directory. State that is already there is never deleted, only moved aside.
 
+use crate::differences::{self, Difference, voters_of};
 use crate::environment::{Environment, Place};
+use crate::guard::{Guard, empty_source};
 use crate::load::kinds_on;
+use crate::owner::Owner;
 use crate::pending::{Mark, directory_of};
 use crate::released;
+use crate::stored::{Stored, has_cluster_facts};
 use crate::twice::{Programs, Seeds, Setting, prepare_twice};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_core::error::is_full;
-use pasc_core::recovery::{Completed, Error, Lineage, Offline, saved_cluster};
+use pasc_core::identity::Identity;
+use pasc_core::options::SavedOptions;
+use pasc_core::recovery::{Completed, Error, Lineage, Offline};
 use pasc_core::storage::aside;
-use pasc_core::storage::directory::has_state;
+use pasc_core::storage::directory::{has_state, own_files};
 use std::collections::BTreeSet;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -40,6 +46,23 @@ pub struct Choices {
     pub replaces: bool,
     /// Whether a service stays with the program in the backup.
     pub keeps_program: bool,
+    /// Whether to go ahead although the guard objects.
+    pub forces: bool,
+}
+
+/// What the operator must know after a restore.
+#[derive(Default)]
+pub struct Findings {
+    /// Whether a replica lacks slots that its server knew to be decided.
+    pub(crate) is_behind: bool,
+    /// Whether a service's state was converted for the given program.
+    pub is_converted: bool,
+    /// The nodes that still run in the cluster which the restore replaces.
+    pub survivors: Vec<String>,
+    /// The nodes that vote in the new cluster, if it has a list of members.
+    pub members: BTreeSet<String>,
+    /// How the given options differ from those of the source.
+    pub differences: BTreeSet<Difference>,
 }
 
 /// Why a restore has ended early.
@@ -64,6 +87,16 @@ pub(crate) trait Source<'r> {
 
     /// Tells this source from others.
     fn id(&self) -> String;
+
+    /// What it says about the cluster that it came from.
+    fn stored(&self) -> Stored {
+        Stored::default()
+    }
+
+    /// `loaded` are the processes that [`Source::load`] has returned.
+    fn has_had_data(&self, loaded: &mut Offline) -> Result<bool, Error> {
+        Ok(loaded.has_had_data()? != Some(false))
+    }
 
     /// Whose state a node gets, if any.
     fn origin_of(&self, node: usize) -> Option<&'r str>;
@@ -118,23 +151,6 @@ impl<'e, 'p> Installer<'e, 'p> {
         self.pending.iter().map(|(node, _)| *node).collect()
     }
 
-    /// The other nodes that still run in a cluster which this restore replaces.
-    pub(crate) fn find_survivors(&self) -> Vec<String> {
-        let own = self.nodes();
-        let cluster_of = |node: &usize| saved_cluster(&self.directory(*node).files());
-        let replaced = Vec::from_iter(own.iter().filter_map(cluster_of));
-        if replaced.is_empty() || self.choices.rejoins {
-            return Vec::new();
-        }
-        let survives = |node: &usize| {
-            let theirs = self.environment.cluster_of(self.plan, *node);
-            theirs.is_some_and(|it| replaced.contains(&it))
-        };
-        let names = &self.plan.members.nodes;
-        let others = (0..names.len()).filter(|it| !own.contains(it));
-        Vec::from_iter(others.filter(survives).map(|it| names[it].clone()))
-    }
-
     fn directory(&self, node: usize) -> Place {
         directory_of(self.environment, self.plan, node)
     }
@@ -184,28 +200,44 @@ impl<'e, 'p> Installer<'e, 'p> {
         source: &dyn Source<'r>,
         before_change: &dyn Fn() -> Result<(), Failed>,
         mut report: impl FnMut(Restored<'r>),
-    ) -> Result<Completed, Failed>
+    ) -> Result<Findings, Failed>
     where
         'p: 'r,
     {
-        let (plan, mut all) = (self.plan, Completed::default());
+        let plan = self.plan;
+        let stored = source.stored();
+        let mut guard = self.begin_guard(&stored)?;
+        let mut findings = Findings {
+            members: voters_of(plan),
+            differences: differences::find(plan, &stored, &self.names()),
+            ..Findings::default()
+        };
         for node in self.nodes() {
             let directory = self.directory(node);
             let seeds = Seeds::draw(plan, node, &directory.system);
             let setting = || Setting::new(plan, node, &directory.system, &seeds);
-            let (offline, (id, completed)) =
+            let (mut offline, (id, completed)) =
                 prepare_twice(|| self.prepare(source, node, &setting()))?;
             self.programs.check(plan)?;
             if !self.has_changed {
+                self.finish_guard(&mut guard, &stored, node, &id)?;
+                findings.survivors = guard.survivors();
                 before_change()?;
             }
+            offline.options = Some(SavedOptions {
+                source: Some(source.id()).filter(|_| !self.choices.rejoins),
+                ..SavedOptions::of(&plan.config, &plan.members)
+            });
             let aside = self
                 .commit(offline, node, &id)
                 .map_err(|error| unwritable(&directory, &error))?;
-            all.is_behind |= completed.is_behind;
-            all.is_converted |= completed.is_converted;
-            all.old_voters.extend(completed.old_voters);
-            all.new_voters.extend(completed.new_voters);
+            for (name, version) in &completed.versions {
+                findings
+                    .differences
+                    .extend(differences::of_service(plan, name, version));
+            }
+            findings.is_behind |= completed.is_behind;
+            findings.is_converted |= completed.is_converted;
             report(Restored {
                 node: &plan.members.nodes[node],
                 source: source.origin_of(node),
@@ -213,7 +245,58 @@ impl<'e, 'p> Installer<'e, 'p> {
                 aside,
             });
         }
-        Ok(all)
+        Ok(findings)
+    }
+
+    /// Reads the directories that are to be replaced, and checks the list of members against theirs.
+    fn begin_guard(&self, source: &Stored) -> Result<Guard, Failed> {
+        let plan = self.plan;
+        let replaced = self.nodes().into_iter().map(|node| {
+            let kinds = kinds_on(plan, node);
+            let is_wanted = |address: &str| has_cluster_facts(plan, kinds.get(address));
+            Stored::read(&self.directory(node).files(), is_wanted)
+        });
+        let guard = Guard::new(self.names(), replaced.collect());
+        if !self.choices.forces && !self.choices.rejoins {
+            guard.check_members(plan, source, &voters_of(plan))?;
+        }
+        Ok(guard)
+    }
+
+    /// Asks the other nodes, right before the first change. The node `first` is about to get the state with this id.
+    fn finish_guard(
+        &self,
+        guard: &mut Guard,
+        source: &Stored,
+        first: usize,
+        id: &str,
+    ) -> Result<(), Failed> {
+        let plan = self.plan;
+        let source = source.identity.as_ref();
+        guard.ask_others(self.environment, plan);
+        if self.choices.rejoins {
+            return guard.check_rejoin(source);
+        }
+        if self.choices.forces {
+            return Ok(());
+        }
+        let random = self.directory(first).system.random();
+        let restored = Identity::restored(
+            &plan.config.name,
+            &plan.members.nodes[first],
+            id,
+            true,
+            random,
+        );
+        guard.check_nobody_serves(&restored, source)
+    }
+
+    fn names(&self) -> BTreeSet<String> {
+        let names = &self.plan.members.nodes;
+        self.nodes()
+            .into_iter()
+            .map(|node| names[node].clone())
+            .collect()
     }
 
     /// The new state of a node, and the id by which the nodes of the new cluster recognise each other.
@@ -230,21 +313,25 @@ impl<'e, 'p> Installer<'e, 'p> {
         }
         let (mut offline, mut completed, mut id) =
             (source.load(node, setting)?, Completed::default(), None);
-        let old_voters = offline.voters();
         if !self.choices.rejoins {
+            let has_had_data = source.has_had_data(&mut offline).map_err(failed)?;
             completed = offline
                 .complete_services(self.choices.keeps_program)
                 .map_err(failed)?;
             id = offline.content_id().map_err(failed)?;
-        }
-        if completed.is_empty && id.is_some() {
-            let problem = "its member had not received any data of the service. Nothing was changed. Use the files of another member";
-            return Err(Failed::file(source.path().display(), problem));
+            // A service knows best, because it has just executed its log.
+            let is_empty = if id.is_some() {
+                completed.is_empty
+            } else {
+                !has_had_data
+            };
+            if is_empty && !self.choices.forces {
+                return Err(empty_source(source.path()));
+            }
         }
         offline.restore(!self.choices.rejoins).map_err(failed)?;
-        (completed.old_voters, completed.new_voters) = (old_voters, offline.voters());
         // Members that get different states, as from different programs, then refuse each other.
-        let id = id.filter(|_| are_nodes_alike(self.plan));
+        let id = id.filter(|_| are_nodes_alike(self.plan) && !completed.is_empty);
         Ok((offline, (id.unwrap_or_else(|| source.id()), completed)))
     }
 
@@ -255,8 +342,10 @@ impl<'e, 'p> Installer<'e, 'p> {
             false => Lineage::Restored(id),
         };
         let (cluster, name) = (&self.plan.config.name, &self.plan.members.nodes[node]);
+        let directory = self.directory(node);
+        let owner = self.environment.owner_of(&directory.path);
         let saved = offline.save(
-            &self.directory(node).path,
+            &directory.path,
             cluster,
             name,
             lineage,
@@ -264,11 +353,26 @@ impl<'e, 'p> Installer<'e, 'p> {
         );
         self.has_changed |= matches!(saved, Ok(_) | Err(Error::Commit(_)));
         let aside = saved?;
+        if let Some(owner) = owner {
+            hand_over(owner, &directory)?;
+            let aside = aside.iter().map(|path| Place::new(&directory.system, path));
+            aside
+                .into_iter()
+                .try_for_each(|aside| hand_over(owner, &aside))?;
+        }
         released::remove_mark(self.environment, self.plan, node)?;
         self.pending[0].1.remove()?;
         self.pending.remove(0);
         Ok(aside)
     }
+}
+
+/// Gives a directory and the node's files in it to their owner.
+fn hand_over(owner: Owner, directory: &Place) -> io::Result<()> {
+    for name in own_files(&directory.files())? {
+        owner.take(&directory.path.join(name))?;
+    }
+    owner.take(&directory.path)
 }
 
 /// Whether all nodes that keep state have the same kinds of processes.

@@ -8,14 +8,23 @@ mod archive;
 #[doc(hidden)]
 pub mod commands;
 #[doc(hidden)]
+pub mod compare;
+#[doc(hidden)]
 pub mod data;
 #[doc(hidden)]
+pub mod differences;
+mod earlier;
+#[doc(hidden)]
 pub mod environment;
+mod guard;
 mod install;
 mod load;
+#[doc(hidden)]
+pub mod owner;
 mod pending;
 mod released;
 mod restore;
+mod stored;
 mod take;
 mod twice;
 

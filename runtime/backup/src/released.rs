@@ -1,7 +1,10 @@
-//! Up to `7fa589d`, a restore marked only the nodes that it had yet to reach, with a file beside each directory.
+//! What a restore must know about earlier releases.
+//!
+//! Up to `7fa589d`, a restore marked only the nodes that it had yet to reach, with a file beside each directory. Up to `836a23e`, a node
+//! tells its cluster only in its status.
 
-use crate::environment::{Environment, Place};
-use pasc_cluster::Plan;
+use crate::environment::{Environment, Place, Running};
+use pasc_cluster::{Plan, remote};
 use pasc_core::storage::directory::has_state;
 use pasc_core::storage::files::{Files, parent};
 use std::io;
@@ -40,4 +43,12 @@ pub(crate) fn unfinished_restore(
         plan.members.nodes[node],
         mark.path.display()
     )))
+}
+
+pub(crate) fn look_at(plan: &Plan, node: &str, place: &str) -> Option<Running> {
+    let status = remote::status(&plan.endpoint_of_unlisted(node, place).ok()?).ok()?;
+    Some(Running::Released {
+        id: status["identity"].as_str().map(str::to_owned),
+        is_ready: status["ready"] != false,
+    })
 }

@@ -4,10 +4,11 @@ use crate::archive::{Archive, Saved};
 use crate::environment::ThisMachine;
 use crate::install::{Choices, Installer, Restored, Source};
 use crate::load::{is_subset, kinds_on, load_heirs, load_part};
+use crate::stored::{Stored, has_cluster_facts};
 use crate::twice::Setting;
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_core::recovery::Offline;
+use pasc_core::recovery::{Error, Offline};
 use std::path::Path;
 
 /// What to restore, and how.
@@ -30,7 +31,7 @@ impl<'r> Restore<'r> {
         let choices = Choices {
             rejoins: self.rejoins,
             replaces: self.replaces,
-            keeps_program: false,
+            ..Choices::default()
         };
         let machine = ThisMachine::default();
         let restored = Installer::run(&machine, self.plan, self.nodes, choices, |installer| {
@@ -45,6 +46,8 @@ pub(crate) struct FromArchive<'r> {
     plan: &'r Plan,
     archive: &'r Archive,
     id: String,
+    /// Whether any part may have. With several nodes, some may be empty.
+    has_had_data: bool,
 }
 
 impl<'r> FromArchive<'r> {
@@ -53,8 +56,13 @@ impl<'r> FromArchive<'r> {
         installer: &Installer<'_, 'r>,
         archive: &'r Archive,
     ) -> Result<FromArchive<'r>, Failed> {
-        let (plan, id) = (installer.plan, String::new());
-        let mut source = FromArchive { plan, archive, id };
+        let plan = installer.plan;
+        let mut source = FromArchive {
+            plan,
+            archive,
+            id: String::new(),
+            has_had_data: false,
+        };
         source.check_parts()?;
         let lacking = installer
             .nodes()
@@ -67,8 +75,14 @@ impl<'r> FromArchive<'r> {
             )));
         }
         for saved in &archive.parts {
-            let offline = load_part(plan, saved).map_err(|error| archive.error(error))?;
-            source.check_cluster(installer, &offline)?;
+            let mut offline = load_part(plan, saved).map_err(|error| archive.error(error))?;
+            let has_had_data = offline.has_had_data();
+            source.has_had_data |=
+                has_had_data.map_err(|error| archive.error(error))? != Some(false);
+            if installer.choices.rejoins {
+                let checked = offline.check_rejoin(&plan.config.name, "");
+                checked.map_err(|error| archive.error(error))?;
+            }
             source.id = offline.id().unwrap_or_default();
         }
         Ok(source)
@@ -121,37 +135,6 @@ impl<'r> FromArchive<'r> {
         }
         Ok(())
     }
-
-    /// Catches the choice of the wrong mode, as far as the other nodes answer. Otherwise, they refuse the node later.
-    fn check_cluster(&self, installer: &Installer, offline: &Offline) -> Result<(), Failed> {
-        let (plan, old) = (self.plan, offline.cluster_identity());
-        if installer.choices.rejoins {
-            let checked = offline.check_rejoin(&plan.config.name, "");
-            checked.map_err(|error| self.archive.error(error))?;
-        }
-        for (node, name) in plan.members.nodes.iter().enumerate() {
-            let is_other = !installer.nodes().contains(&node);
-            let Some(theirs) = is_other
-                .then(|| installer.environment.cluster_of(plan, node))
-                .flatten()
-            else {
-                continue;
-            };
-            let text = match (installer.choices.rejoins, old == Some(&theirs)) {
-                (false, true) => format!(
-                    "{name} is still running in the cluster that the backup came from. Nothing was changed. \
-                     To restore one member into that cluster, add `--rejoin`. To restore the whole cluster, stop all its nodes first"
-                ),
-                (true, false) => format!(
-                    "{name} is running in another cluster than the backup came from. Nothing was changed. \
-                     Take a new backup, or start the node with an empty directory"
-                ),
-                _ => continue,
-            };
-            return Err(Failed::usage(text));
-        }
-        Ok(())
-    }
 }
 
 impl<'r> Source<'r> for FromArchive<'r> {
@@ -161,6 +144,19 @@ impl<'r> Source<'r> for FromArchive<'r> {
 
     fn id(&self) -> String {
         self.id.clone()
+    }
+
+    fn stored(&self) -> Stored {
+        let last = self.archive.parts.last();
+        last.map_or_else(Stored::default, |saved| {
+            let is_wanted =
+                |address: &str| has_cluster_facts(self.plan, saved.part.kinds.get(address));
+            Stored::read(&saved.files, is_wanted)
+        })
+    }
+
+    fn has_had_data(&self, _: &mut Offline) -> Result<bool, Error> {
+        Ok(self.has_had_data)
     }
 
     fn origin_of(&self, node: usize) -> Option<&'r str> {

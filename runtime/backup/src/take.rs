@@ -1,6 +1,7 @@
 //! Takes a backup from running nodes. The file gets its name only when it is complete, synced and checked.
 
 use crate::archive::Archive;
+use crate::earlier::{Kept, keep_if_needed};
 use crate::environment::{Environment, NewFile, ThisMachine};
 use crate::load::{Figures, check, is_subset, kinds_on};
 use pasc_cluster::Plan;
@@ -105,7 +106,14 @@ impl Take<'_> {
         let figures = loaded.map(|saved| check(self.plan, &archive, saved));
         let figures = figures.collect::<Result<_, _>>()?;
         *is_damaged = false;
+        let kept = keep_if_needed(&output.new.place(), &archive).map_err(failed)?;
         output.new.finish().map_err(failed)?;
+        if let Some(Kept { path, reason }) = kept {
+            environment.warn(&format!(
+                "the earlier backup {reason}; it is kept as {}",
+                path.display()
+            ));
+        }
         Ok((archive, figures))
     }
 

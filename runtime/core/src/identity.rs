@@ -129,7 +129,7 @@ impl Identity {
     }
 
     /// Keeps a restored node out of the cluster that its directory had. It also stays out of those that an earlier restore has replaced.
-    pub(crate) fn replace(&mut self, old: &Identity) {
+    pub fn replace(&mut self, old: &Identity) {
         let founders = old.founders.iter().map(|(token, _)| token);
         let tokens = founders.chain(old.replaced.keys());
         self.replaced = tokens.map(|it| (it.clone(), self.node.clone())).collect();
@@ -184,6 +184,11 @@ impl Identity {
         &self.token
     }
 
+    /// The members that its node counts, as far as it says. They are none while the node has neither votes nor data.
+    pub fn voters(&self) -> Option<&BTreeSet<String>> {
+        self.standing.as_ref().map(|standing| &standing.voters)
+    }
+
     /// Where its node listens, as far as it says.
     pub(crate) fn place(&self) -> &str {
         let place = self.standing.as_ref().map(|it| it.place.as_str());
@@ -210,6 +215,10 @@ impl Identity {
         self.is_continued() && !self.is_restored
     }
 
+    pub(crate) fn has_founder(&self, token: &str) -> bool {
+        self.founders.iter().any(|(own, _)| own == token)
+    }
+
     pub(crate) fn has_founder_outside(&self, nodes: &[String]) -> bool {
         self.founders.iter().any(|(_, node)| !nodes.contains(node))
     }
@@ -225,7 +234,7 @@ impl Identity {
         BTreeSet::from_iter(founders.filter(|node| !nodes.contains(node) && !observes(node))).len()
     }
 
-    pub(crate) fn shares_founder(&self, other: &Identity) -> bool {
+    pub fn shares_founder(&self, other: &Identity) -> bool {
         !self.founders.is_disjoint(&other.founders)
     }
 

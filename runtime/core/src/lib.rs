@@ -27,6 +27,7 @@ pub mod journal;
 pub mod logbook;
 pub mod membership;
 pub mod node;
+pub mod options;
 pub mod processes;
 pub mod recovery;
 pub mod refusal;

@@ -1,5 +1,6 @@
 //! What a cluster file decides about one node.
 
+use crate::options::SavedOptions;
 use crate::routes::{Route, Routes};
 use pasc_host::cluster_file::Config;
 use pasc_host::compact::Origin;
@@ -40,6 +41,7 @@ pub struct Settings {
     pub log_bytes: u64,
     /// Whether the front gets all messages that have no other route.
     pub is_embedded: bool,
+    pub options: SavedOptions,
 }
 
 /// A process that lives on the node.
@@ -112,6 +114,7 @@ impl Settings {
             scrub_files: Duration::from_micros(config.nodes.scrub_files.0),
             log_bytes: LOG_BYTES,
             is_embedded: false,
+            options: SavedOptions::of(config, members),
         }
     }
 

@@ -67,6 +67,8 @@ pub struct Extras {
     /// limits and machine code alone.
     #[doc(hidden)]
     pub is_embedded: bool,
+    #[doc(hidden)]
+    pub options: pasc_core::options::SavedOptions,
 }
 
 /// What a node does about damaged memory and files.
@@ -253,6 +255,7 @@ impl Setup {
             scrub_files: extras.scrubbing.files,
             log_bytes: LOG_BYTES,
             is_embedded: extras.is_embedded,
+            options: extras.options.clone(),
         }
     }
 }

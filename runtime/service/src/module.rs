@@ -20,6 +20,7 @@ pub fn with_use(text: &str, file: &str) -> String {
 pub const PREFIX: &str = "pasc_";
 
 pub const POSITION: &str = "pasc_position";
+pub const PEERS: &str = "pasc_peers";
 pub const TIME: &str = "pasc_time";
 pub const VERSION: &str = pasc_host::version::VERSION;
 pub const VERSION_ID: &str = "pasc_version_id";
@@ -39,7 +40,7 @@ pub(crate) const MAILBOX_BYTES: &str = "pasc_mailbox_bytes";
 const NOT_DATA: [&str; 22] = [
     POSITION,
     "pasc_requests",
-    "pasc_peers",
+    PEERS,
     "pasc_checkpoint",
     "pasc_unchecked_bytes",
     VERSION,

@@ -18,7 +18,7 @@ use std::net::TcpListener;
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
 
-const NOTE: &str = "pasc-handover";
+pub(crate) const NOTE: &str = "pasc-handover";
 
 /// Who has the current data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

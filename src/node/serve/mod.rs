@@ -26,6 +26,7 @@ use super::{NodeArgs, node, run_prepared, up};
 use crate::load::cluster;
 use layout::Layout;
 use options::Server;
+use pasc_backup::owner::Owner;
 use pasc_cluster::restart;
 use pasc_console::exit::{Code, Failed};
 use std::path::Path;
@@ -135,8 +136,18 @@ fn restore_nodes(
         salvage: args.salvage,
         replace: args.replace,
         keep_program: args.keep_program,
+        force: args.force,
         set: args.optimise.settings(&settings(args)),
     };
     let plan = cluster::plan_unsaved(&restore.cluster, layout.cluster_file.clone(), &restore.set)?;
-    restore_into(&plan, &restore, &|| directory::save(data, layout, may_grow))
+    restore_into(&plan, &restore, &|| {
+        directory::save(data, layout, may_grow)?;
+        give_to_owner(data, &restore.cluster)
+    })
+}
+
+/// If root has made a file or directory, gives it to the owner of the data directory.
+fn give_to_owner(data: &Path, path: &Path) -> Result<(), Failed> {
+    let taken = Owner::of(&[data]).map_or(Ok(()), |owner| owner.take(path));
+    taken.map_err(|error| Failed::write(path.display(), &error))
 }

@@ -187,6 +187,10 @@ pub(crate) struct ServeArgs {
     #[arg(long, requires = "restore", conflicts_with = "rejoin")]
     #[arg(help_heading = "Restoring")]
     pub(super) keep_program: bool,
+    /// With `--restore`: go ahead even if the old cluster still serves, the members could split, or the source has never had data
+    #[arg(long, requires = "restore", conflicts_with = "rejoin")]
+    #[arg(help_heading = "Restoring")]
+    pub(super) force: bool,
 }
 
 impl Server {

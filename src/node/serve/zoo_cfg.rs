@@ -4,7 +4,7 @@
 use super::directory::is_in_use;
 use super::layout::Layout;
 use super::options::{Builtin, ServeArgs};
-use super::{FILE, directory, node_args, restore_nodes};
+use super::{FILE, directory, give_to_owner, node_args, restore_nodes};
 use crate::load::cluster;
 use crate::node::{NodeArgs, logging, node_after};
 use pasc_cluster::{Plan, check_is_protected, check_writable};
@@ -84,13 +84,23 @@ impl<'a> Replacement<'a> {
             self.export_standalone()?;
         }
         if let Some(backup) = &self.args.restore {
-            let code = restore_nodes(self.args, &self.data, &self.layout, true, backup)?;
-            return self.handover()?.keep_state().map(|()| code);
+            return self.restore(backup);
         }
         directory::save(&self.data, &self.layout, true)?;
         node_after(&self.node_args(), |plan, node| {
             self.handover()?.take_over(plan, node)
         })
+    }
+
+    /// What root creates in ZooKeeper's directories must go to their owner.
+    fn restore(&self, backup: &Path) -> Result<Code, Failed> {
+        let directories = &self.zoo_cfg.directories;
+        if self.args.data.is_none() {
+            give_to_owner(&directories.log, &self.data)?;
+        }
+        let code = restore_nodes(self.args, &self.data, &self.layout, true, backup)?;
+        self.handover()?.keep_state()?;
+        give_to_owner(&directories.data, &directories.note()).map(|()| code)
     }
 
     /// Prints what a start would do, or fails as it would.

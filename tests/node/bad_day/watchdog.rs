@@ -106,3 +106,17 @@ fn peers_keep_their_links_to_a_busy_node_but_not_to_a_stopped_one() {
     one.running.wait_for("p1: p2 busy: false");
     one.await_metric("pasc_link_connected{node=\"p2\"} 0");
 }
+
+/// Each stop interrupts the system calls that have a timeout.
+#[test]
+#[ignore = "second tier: slow"]
+fn a_node_that_is_throttled_with_signals_does_not_restart() {
+    let node = Cluster::of_probes("throttled", 1).connect(1, &["--metrics=127.0.0.1:0"]);
+    for _ in 0..75 {
+        node.running.signal("STOP");
+        std::thread::sleep(std::time::Duration::from_millis(20));
+        node.running.signal("CONT");
+        std::thread::sleep(std::time::Duration::from_millis(200));
+    }
+    assert_eq!(node.ask("add"), 1, "a restart would end the connection");
+}

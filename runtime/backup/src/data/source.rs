@@ -2,6 +2,7 @@
 
 use crate::archive::{Files, directory_gap, no_node, open_file};
 use crate::environment::{Environment, Place, ThisMachine};
+use crate::stored::is_paxos_server;
 use pasc_console::exit::Failed;
 use pasc_core::recovery::{had_peers, saved_contents, saved_node, saved_processes};
 use pasc_host::compact::Origin;
@@ -80,7 +81,7 @@ fn node_directory(place: &Place) -> io::Result<Place> {
 }
 
 /// The files of each node, and the reasons why acknowledged writes may be missing.
-fn open_nodes(place: &Place) -> io::Result<(Vec<Files>, Vec<String>)> {
+pub(crate) fn open_nodes(place: &Place) -> io::Result<(Vec<Files>, Vec<String>)> {
     if !place.is_directory() {
         let archive = open_file(place, false)?;
         return Ok((
@@ -121,8 +122,7 @@ impl Source {
         });
         let count = all.len();
         if count > 1 {
-            let is_server =
-                |it: Contents| has_variables(&it.schema, &["promised", "log", "stable"]);
+            let is_server = |state: Contents| is_paxos_server(&state);
             all.retain(|it| !it.read_process(&it.address).is_ok_and(is_server));
         }
         let Ok([mut source]) = <[Source; 1]>::try_from(all) else {
@@ -198,7 +198,7 @@ impl Source {
     }
 }
 
-pub(super) fn has_variables(schema: &Schema, names: &[&str]) -> bool {
+pub(crate) fn has_variables(schema: &Schema, names: &[&str]) -> bool {
     names
         .iter()
         .all(|name| schema.variables().iter().any(|it| it.name == *name))

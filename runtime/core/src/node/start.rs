@@ -13,6 +13,7 @@ use crate::processes::Processes;
 use crate::recovery::{Opener, Peers};
 use crate::settings::{Resident, Settings};
 use crate::storage::files::Files;
+use crate::storage::notes::OPTIONS;
 use crate::system::{Level, System};
 use pasc_vm::process::Batch;
 use std::sync::Arc;
@@ -52,6 +53,12 @@ impl Core {
             processes.machine(process).enable_repair();
         }
         let journal = Journal::new(opened.disk, &opened.connections, &settings.deferring);
+        if let Some(notes) = journal.notes()
+            && let Some(options) =
+                (settings.options).update_of(&Files::new(&system, &settings.directory))
+        {
+            notes.save(OPTIONS, &options);
+        }
         let mut core = Core {
             name: settings.node.clone(),
             processes,
@@ -62,6 +69,7 @@ impl Core {
                 .map(|peer| peer.name.clone())
                 .collect(),
             known_peers: settings.peers.len(),
+            addresses: Default::default(),
             copies: Copies::new(
                 residents,
                 journal.adopter(),

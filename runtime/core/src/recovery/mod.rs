@@ -10,7 +10,7 @@ mod services;
 pub use error::{Error, ProcessError};
 pub use heal::{Peers, empty_process};
 pub use offline::{
-    Lineage, Offline, Summary, had_peers, saved_cluster, saved_contents, saved_node,
+    Lineage, Offline, Summary, had_peers, saved_contents, saved_id, saved_identity, saved_node,
     saved_processes,
 };
 pub(crate) use open::Opener;

@@ -6,19 +6,20 @@ use super::error::{Error, ProcessError};
 use crate::header::closed;
 use crate::identity::{DiskState, Identity};
 use crate::instance::Instance;
+use crate::options::SavedOptions;
 use crate::settings::Resident;
 use crate::storage::aside::{self, Reason};
 use crate::storage::change::{Change, Pace};
 use crate::storage::directory::{self, Lock};
 use crate::storage::files::Files;
-use crate::storage::notes::{self, CLOCK, IDENTITY};
+use crate::storage::notes::{self, CLOCK, IDENTITY, OPTIONS};
 use crate::storage::view::View;
 use crate::storage::volume::Volume;
 use crate::system::System;
 use pasc_host::clock::Anchor;
 use pasc_host::compact::{Origin, load_contents, load_from, reseed, snapshot_name};
 use pasc_host::config::Durability;
-use pasc_host::control::{Control, Verdict, executed};
+use pasc_host::control::{Control, DataQuestion, Verdict, executed};
 use pasc_host::disk::Disk;
 use pasc_host::guard::{Damaged, twice};
 use pasc_host::log::{Log, MARK, Unusable};
@@ -54,6 +55,8 @@ pub struct Offline {
     results: Batch,
     /// What the new files must hold; see [`Offline::expect`].
     expected: Option<Summary>,
+    /// What the new directory gets as its note of options.
+    pub options: Option<SavedOptions>,
 }
 
 /// Stands for all words of an [`Offline`]'s processes.
@@ -69,6 +72,8 @@ pub(super) struct Process {
     pub(super) hosted: Instance,
     /// The addresses of the connections that it believes to be open.
     connections: Vec<String>,
+    /// Whether it has started with empty state.
+    is_new: bool,
 }
 
 impl Process {
@@ -82,10 +87,18 @@ pub fn saved_node(disk: &impl Disk) -> Result<Option<String>, Error> {
     Ok(read_identity(&View::open(disk)?)?.map(|identity| identity.node))
 }
 
-/// The identity of the cluster that these files belong to, if they have one that can be read.
-pub fn saved_cluster(files: &Files) -> Option<String> {
-    let identity = read_identity(&View::open(files).ok()?).ok()??;
-    identity.id().map(str::to_owned)
+/// The identity in these files, if they have one that can be read.
+pub fn saved_identity(disk: &impl Disk) -> Option<Identity> {
+    read_identity(&View::open(disk).ok()?).ok()?
+}
+
+/// The [id](Offline::id) that these files would have once they are loaded.
+pub fn saved_id(disk: &impl Disk) -> Result<String, Error> {
+    Ok(id_of(Log::outline(&View::open(disk)?)?.last()))
+}
+
+fn id_of(batch: u64) -> String {
+    format!("{batch:016x}")
 }
 
 /// Whether the node that saved these files knew of other nodes.
@@ -128,6 +141,7 @@ impl Offline {
             last_batch: None,
             results: Batch::default(),
             expected: None,
+            options: None,
         }
     }
 
@@ -151,6 +165,9 @@ impl Offline {
             machine.map_err(|error| ProcessError::Start(error).of(address))?,
             Vec::new(),
         )?;
+        if let Some(added) = self.processes.last_mut() {
+            added.is_new = true;
+        }
         if pasc_traces::jsonl::starts(&origin.program) {
             self.deliver(address, &start_input())?;
         }
@@ -213,6 +230,7 @@ impl Offline {
                 .map_err(|error| ProcessError::Service(error).of(&origin.options.own_address))?,
             origin,
             connections,
+            is_new: false,
         });
         Ok(())
     }
@@ -228,7 +246,7 @@ impl Offline {
 
     /// Tells loaded states apart. Batches are numbered from a random start, and each backup ends with a new one.
     pub fn id(&self) -> Option<String> {
-        self.last_batch.map(|batch| format!("{batch:016x}"))
+        self.last_batch.map(id_of)
     }
 
     /// The identity of the cluster that the state was loaded from, as `pasc status` shows it.
@@ -271,6 +289,22 @@ impl Offline {
             }
         }
         Ok(Verdict::of_all(verdicts).is_replica)
+    }
+
+    /// Asks the processes that were loaded whether they have ever had data. One that has is enough. `None` if none of them says.
+    pub fn has_had_data(&mut self) -> Result<Option<bool>, Error> {
+        let loaded = self.processes.iter().filter(|process| !process.is_new);
+        let questions = loaded.filter_map(|process| {
+            let question = DataQuestion::of(&process.origin.program)?;
+            Some((process.address(), question))
+        });
+        let mut answer = None;
+        for (address, question) in Vec::from_iter(questions) {
+            if let Some(input) = question.input(&address) {
+                answer = answer.max(question.answer(self.deliver(&address, &input)?));
+            }
+        }
+        Ok(answer)
     }
 
     /// Gives each process new random numbers, closes its connections, and sends it `Restored`.
@@ -443,6 +477,9 @@ impl Offline {
         }
         change.put_note(IDENTITY, identity)?;
         change.put_note(CLOCK, &None::<Anchor>)?;
+        if let Some(options) = &self.options {
+            change.put_note(OPTIONS, options)?;
+        }
         let addresses = || Vec::from_iter(self.processes.iter().map(Process::address));
         change.put_log(
             &Log::new(self.system.random()),

@@ -6,16 +6,14 @@
 
 use super::error::{Error, ProcessError};
 use super::offline::{Offline, Process};
-use pasc_host::control::Control;
 use pasc_host::machine::Machine;
 use pasc_service::addresses::{replica_of_server, server_of, service_of};
 use pasc_service::saved::{self, SavedLog};
-use pasc_vm::Value;
+use pasc_service::{Version, active_version};
 use pasc_vm::record::contents::Contents;
-use std::collections::BTreeSet;
 
 /// What [`Offline::complete_services`] has found and done.
-#[derive(Default, PartialEq)]
+#[derive(Default)]
 pub struct Completed {
     /// Whether there are services, and none of them has any data.
     pub is_empty: bool,
@@ -23,9 +21,8 @@ pub struct Completed {
     pub is_behind: bool,
     /// Whether a state was converted for another version of its program.
     pub is_converted: bool,
-    /// The addresses of the processes that vote: in the source, and in the new cluster.
-    pub old_voters: BTreeSet<String>,
-    pub new_voters: BTreeSet<String>,
+    /// The name of each service, and the version that was active before any conversion.
+    pub versions: Vec<(String, Version)>,
 }
 
 impl Offline {
@@ -67,28 +64,16 @@ impl Offline {
             return self.start_process(&origin);
         }
         completed.is_empty = false;
+        let active = active_version(&mut machine).map_err(failed)?;
+        let name = service_of(address).to_owned();
+        completed
+            .versions
+            .extend(active.map(|active| (name, active)));
         if !keeps_program {
             completed.is_converted |= saved::convert(&mut machine, &origin, &observe)
                 .map_err(|why| Error::Conversion(service_of(address).to_owned(), why))?;
         }
         self.add(origin, machine, Vec::new())
-    }
-
-    /// The members of the Paxos servers among the processes. Asking them with a message would change their states.
-    pub fn voters(&mut self) -> BTreeSet<String> {
-        let mut voters = BTreeSet::new();
-        for process in &mut self.processes {
-            let control = Control::of(&process.origin.program);
-            if control.survey(&process.address(), false).is_some()
-                && let Ok(Some(Value::Map(servers))) = process.hosted.machine().variable("servers")
-            {
-                voters.extend(servers.into_iter().filter_map(|(server, _)| match server {
-                    Value::Address(address) => Some(address),
-                    _ => None,
-                }));
-            }
-        }
-        voters
     }
 
     fn take(&mut self, address: &str) -> Option<Process> {

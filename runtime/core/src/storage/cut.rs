@@ -4,7 +4,7 @@
 //! open the files between two batches; they can then be read at any pace while the node goes on.
 
 use super::files::Files;
-use super::notes::IDENTITY;
+use super::notes::{IDENTITY, OPTIONS};
 use super::volume::Volume;
 use pasc_host::compact::snapshot_name;
 use pasc_host::log::{MARK, Unusable, mark, name};
@@ -40,6 +40,8 @@ impl Cut {
             cut.add(files, snapshot_name(address), u64::MAX)?;
         }
         cut.add(files, IDENTITY.to_owned(), u64::MAX)?;
+        // A backup is complete without this note.
+        let _ = cut.add(files, OPTIONS.to_owned(), u64::MAX);
         Ok(cut)
     }
 

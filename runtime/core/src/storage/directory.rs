@@ -4,7 +4,7 @@
 
 use super::files::{Files, UNFINISHED, found};
 use super::manifest::split_staged;
-use super::notes::{CLOCK, IDENTITY, MANIFEST, copies_of};
+use super::notes::{CLOCK, IDENTITY, MANIFEST, OPTIONS, copies_of};
 use super::room::RESERVE;
 use crate::error::is_unreadable;
 use crate::system::{Access, File};
@@ -84,7 +84,7 @@ fn is_own(files: &Files, entry: &str) -> bool {
         }
         _ => {
             [LOCK, MARK, SPARE, RESERVE].contains(&name)
-                || [IDENTITY, CLOCK, MANIFEST]
+                || [IDENTITY, CLOCK, MANIFEST, OPTIONS]
                     .into_iter()
                     .flat_map(copies_of)
                     .any(|own| own == name)
@@ -155,8 +155,11 @@ pub fn finish(files: &Files) -> io::Result<()> {
 /// Whether a data directory holds anything that a node has saved.
 pub fn has_state(files: &Files) -> io::Result<bool> {
     let is_used = found(files.system().metadata(files.path()))?.is_some() && !is_blank(files)?;
-    let is_saved =
-        |name: &String| name != LOCK && split_staged(name).is_none() && !name.ends_with(UNFINISHED);
+    let is_saved = |name: &String| {
+        ![LOCK, OPTIONS].contains(&name.as_str())
+            && split_staged(name).is_none()
+            && !name.ends_with(UNFINISHED)
+    };
     Ok(is_used && own_files(files)?.iter().any(is_saved))
 }
 

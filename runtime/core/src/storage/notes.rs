@@ -20,6 +20,7 @@ use std::time::Duration;
 pub(crate) const IDENTITY: &str = "identity";
 pub(crate) const CLOCK: &str = "clock";
 pub(crate) const MANIFEST: &str = "manifest";
+pub(crate) const OPTIONS: &str = "pasc-options";
 const VERSION: u32 = 1;
 
 #[derive(Serialize, Deserialize)]
@@ -31,7 +32,8 @@ struct Note<T> {
 
 /// The files that hold a note, in the order in which they are written.
 pub(crate) fn copies_of(name: &str) -> impl Iterator<Item = String> {
-    std::iter::once(name.to_owned()).chain((name != CLOCK).then(|| format!("{name}-copy")))
+    let has_copy = ![CLOCK, OPTIONS].contains(&name);
+    std::iter::once(name.to_owned()).chain(has_copy.then(|| format!("{name}-copy")))
 }
 
 /// Whether each file of a note has this content.

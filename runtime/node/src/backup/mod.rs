@@ -8,4 +8,4 @@ pub use offline::{Lineage, Offline, saved_node};
 pub(crate) use server::BackupServer;
 pub use server::TARGET;
 #[doc(hidden)]
-pub use server::write_offer;
+pub use server::{IDENTITY_TARGET, write_offer};

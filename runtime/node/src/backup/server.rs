@@ -20,6 +20,10 @@ use std::time::{Duration, Instant};
 /// data by pointing a browser, or a service that fetches URLs, at a node without TLS.
 pub const TARGET: &str = "pasc:backup";
 
+/// The target that tells a restore which cluster the node runs in. It needs no certificate, because members often lack the administrator's.
+#[doc(hidden)]
+pub const IDENTITY_TARGET: &str = "pasc:identity";
+
 const RETRY: Duration = Duration::from_millis(50);
 const LONGEST_WAIT: Duration = Duration::from_secs(3600);
 /// How long the loop and the disk may take for one attempt.

@@ -163,6 +163,7 @@ impl Monitor {
             members: (membership.roles()).map(|all| all.into_iter().map(member).collect()),
             has_data: membership.has_data(),
             identity: membership.identity()?.id().map(str::to_owned),
+            introduction: Some(membership.introduction()?),
             ready: problems.is_empty(),
             problems,
             uptime_seconds: self.started.elapsed().as_secs(),

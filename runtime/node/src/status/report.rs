@@ -3,6 +3,7 @@
 use crate::hardware::HardwareStatus;
 use crate::peers::LinkStatus;
 use crate::setup::Restarts;
+use pasc_core::identity::Identity;
 use pasc_core::node::ProcessStatus;
 use pasc_core::roles::Role;
 use pasc_core::storage::aside::SetAside;
@@ -51,6 +52,9 @@ pub(super) struct Status {
     pub(super) members: Option<Vec<MemberStatus>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) has_data: Option<bool>,
+    /// What the node tells its peers about itself.
+    #[serde(skip)]
+    pub(super) introduction: Option<Identity>,
     #[serde(skip)]
     pub(super) sync_latency: Option<Histogram>,
 }

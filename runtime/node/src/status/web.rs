@@ -97,15 +97,22 @@ impl Web {
     pub(super) fn listen(self: &Arc<Web>, address: SocketAddr) -> io::Result<SocketAddr> {
         let (listener, web) = (TcpListener::bind(address)?, Arc::downgrade(self));
         let address = *lock(&self.port).insert(listener.local_addr()?);
-        socket2::SockRef::from(&listener).set_read_timeout(Some(watchdog::LONGEST_REST))?;
+        // Unlike the standard library's, this `accept` returns when it is interrupted. A retry would restart the timeout, so a
+        // process that is stopped and continued often would rest for ever.
+        let listener = socket2::Socket::from(listener);
+        listener.set_read_timeout(Some(watchdog::LONGEST_REST))?;
         watchdog::spawn("http", move || {
             loop {
                 match (watchdog::rest(|| listener.accept()), web.upgrade()) {
                     (_, None) => return,
                     (Ok((stream, _)), Some(web)) => {
-                        web.serve_anybody(Channel::new(stream, None), Access::Status)
+                        web.serve_anybody(Channel::new(stream.into(), None), Access::Status)
                     }
-                    (Err(error), _) if error.kind() == io::ErrorKind::WouldBlock => {}
+                    (Err(error), _)
+                        if matches!(
+                            error.kind(),
+                            io::ErrorKind::WouldBlock | io::ErrorKind::Interrupted
+                        ) => {}
                     (Err(error), Some(web)) => {
                         web.has_lost_port
                             .fetch_or(is_descriptor_lost(&error), Ordering::Relaxed);
@@ -229,6 +236,11 @@ impl Web {
                 "200 OK",
                 "application/json",
                 serde_json::to_string_pretty(&self.status())? + "\n",
+            ),
+            backup::IDENTITY_TARGET => (
+                "200 OK",
+                "application/json",
+                serde_json::to_string(&self.status().introduction)? + "\n",
             ),
             _ => (
                 "404 Not Found",

@@ -43,6 +43,12 @@ impl Directories {
     pub fn own(&self) -> PathBuf {
         self.log.join("pasc")
     }
+
+    /// The file that says whether ZooKeeper or pasc has the current data.
+    #[doc(hidden)]
+    pub fn note(&self) -> PathBuf {
+        self.data.join(crate::handover::NOTE)
+    }
 }
 
 /// The configuration of one server.

@@ -273,6 +273,7 @@ pub(crate) enum CommandEvent<'e> {
     Wrote(&'static str, Exit, FileChange),
     /// It has left a file that is cut off.
     Incomplete(&'static str),
+    RestoredWith(GivenOptions),
     /// It has had a state that does not fit the history.
     Strayed(&'static str, Misfit),
     /// It has built this data from a dump that was taken at the given point.
@@ -378,4 +379,15 @@ pub(crate) enum Question {
     Holders { call: u64, enough: usize },
     /// Do files that any member has set aside hold this call?
     SetAside(u64),
+}
+
+/// The options of a restore that has succeeded, and what the command has said about them.
+#[derive(Clone, Copy)]
+pub(crate) struct GivenOptions {
+    /// Whether its list lacks a member that the source is certain to have.
+    pub(crate) omits_members: bool,
+    pub(crate) names_members: bool,
+    /// The point of the new state, if that was converted for another version.
+    pub(crate) conversion: Option<usize>,
+    pub(crate) names_params: bool,
 }

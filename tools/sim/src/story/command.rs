@@ -78,6 +78,9 @@ pub struct RestoreForm {
     pub replaces: bool,
     pub salvages: bool,
     pub keeps_program: bool,
+    /// Whether the first command gets the list from when the step's node was the last member.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub has_old_list: bool,
 }
 
 /// What a restore reads.
@@ -119,6 +122,7 @@ impl RestoreForm {
             replaces: true,
             salvages: false,
             keeps_program: false,
+            has_old_list: false,
         }
     }
 }
@@ -169,7 +173,7 @@ impl Command {
                 ];
                 vec![
                     line("restore --name", &options),
-                    line("serve --restore", &options),
+                    line("serve --restore --members --param", &options),
                 ]
             }
             Command::Interrupt { .. } => Vec::new(),
@@ -235,7 +239,12 @@ impl Command {
                 let program = form
                     .version
                     .map_or(String::new(), |it| format!(", with {}", name(it)));
-                format!("uses {origin} to restore {whom}{disks}{program} (`{line}`)")
+                let list = if form.has_old_list {
+                    ", at first with an old list"
+                } else {
+                    ""
+                };
+                format!("uses {origin} to restore {whom}{disks}{program}{list} (`{line}`)")
             }
             Command::Interrupt { after, loses_power } => {
                 let how = if loses_power {

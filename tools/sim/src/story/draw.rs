@@ -377,6 +377,7 @@ impl Author<'_> {
                     replaces,
                     salvages: self.random.chance(rare),
                     keeps_program: self.random.chance(rare),
+                    has_old_list: self.random.chance(0.3),
                 })
             }
         }

@@ -6,13 +6,16 @@
 use super::World;
 use super::start::DIRECTORY;
 use crate::computer::{Computer, Os, lock};
+use crate::config::Config;
 use pasc_backup::Take;
 use pasc_backup::commands::{self, Checked, Choices, RestoreRequest, RestoreSummary, Stopped};
-use pasc_backup::environment::{Environment, Place};
+use pasc_backup::environment::{Environment, Place, Running};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
+use pasc_core::identity::Identity;
 use pasc_core::node::{BackupAnswer, BackupRequest};
 use pasc_node::backup::write_offer;
+use pasc_vm::Program;
 use std::collections::BTreeMap;
 use std::io::{self, Cursor, ErrorKind, Read};
 use std::path::Path;
@@ -50,7 +53,7 @@ pub(super) struct Shell {
 /// A node as a command finds it.
 struct Remote {
     os: Os,
-    cluster: Option<String>,
+    running: Option<Running>,
     offer: Option<Vec<u8>>,
 }
 
@@ -68,8 +71,8 @@ impl Environment for Shell {
         Place::new(&os.system(), path)
     }
 
-    fn cluster_of(&self, plan: &Plan, node: usize) -> Option<String> {
-        self.nodes.get(&plan.members.nodes[node])?.cluster.clone()
+    fn look_at(&self, _: &Plan, node: &str, _: &str) -> Option<Running> {
+        self.nodes.get(node)?.running.clone()
     }
 
     fn request_backup(&self, plan: &Plan, node: usize, _: Duration) -> io::Result<Box<dyn Read>> {
@@ -171,7 +174,7 @@ impl Offers {
     }
 }
 
-impl World<'_> {
+impl<'c> World<'c> {
     /// Takes the next step, and returns whether the offers are complete.
     pub(super) fn collect_offers(&mut self, offers: &mut Offers) -> bool {
         while let Some(&node) = offers.unasked.last() {
@@ -215,12 +218,17 @@ impl World<'_> {
         self.nudge(node);
     }
 
-    /// The id of the cluster that a server says it belongs to, if it answers and has one.
-    pub(super) fn cluster_of(&self, node: usize) -> Option<String> {
+    /// What a server says about itself, if it answers.
+    fn introduction_of(&self, node: usize) -> Option<Identity> {
         let state = &self.nodes[node];
         let answers = state.listens() && self.cluster.at_risk.contains(&node);
         let running = state.running.as_ref().filter(|_| answers)?;
-        Some(running.core.membership.identity().ok()?.id()?.to_owned())
+        running.core.membership.introduction().ok()
+    }
+
+    /// The id of the cluster that a server says it belongs to, if it answers and has one.
+    pub(super) fn cluster_of(&self, node: usize) -> Option<String> {
+        Some(self.introduction_of(node)?.id()?.to_owned())
     }
 
     /// Starts the process of a command.
@@ -235,13 +243,16 @@ impl World<'_> {
         };
         let remote = |node: usize| {
             let state = &self.nodes[node];
-            let cluster = self.cluster_of(node);
+            let running = self
+                .introduction_of(node)
+                .map(Box::new)
+                .map(Running::Current);
             let os = reach(node, &state.computer);
             (
                 self.cluster.nodes[node].clone(),
                 Remote {
                     os,
-                    cluster,
+                    running,
                     offer: None,
                 },
             )
@@ -259,7 +270,13 @@ impl World<'_> {
 
     /// The operator's cluster file. A service's has this version of the program.
     pub(super) fn plan(&self, version: usize) -> Result<Plan, String> {
-        let launch = self.right_launch(version);
+        self.plan_of(self.right_launch(version))
+    }
+
+    pub(super) fn plan_of(
+        &self,
+        launch: Option<(&'c Config, &'c Program)>,
+    ) -> Result<Plan, String> {
         let (config, programs) = self.configuration(launch);
         let plan = Plan::new(
             "cluster.toml".as_ref(),

@@ -100,6 +100,7 @@ impl Launch {
         };
         let settings = Settings {
             place: String::new(),
+            options: Default::default(),
             cluster: "test".to_owned(),
             node: "n1".to_owned(),
             directory: "n1".into(),

@@ -247,6 +247,7 @@ impl<'c> ServiceJudge<'c> {
             CommandEvent::Incomplete(command) => {
                 Err(lie(command, "has left a file that is not complete"))
             }
+            CommandEvent::RestoredWith(options) => self.check_options(options),
             CommandEvent::Strayed(command, misfit) => Err(restores::explain(command, misfit)),
             CommandEvent::Built(command, dumped, data) => self.check_built(command, dumped, data),
             CommandEvent::Backup {

@@ -2,12 +2,15 @@
 //!
 //! A restore that succeeds has replaced the directory, and one that refuses has left it alone. After any other, the member must not
 //! start. The members of the new cluster must answer with all the data of the source, and with no later write of the old cluster.
+//! A restore must say so if its list of members or its parameters differ from those of its source.
 
 use super::history::ROOT;
 use super::ledger::Promise;
 use super::{ServiceJudge, lie};
 use crate::check::history::Wrong;
-use crate::judge::{Context, DirectoryChange, Excuse, Exit, Finding, Misfit, Ruling, violation};
+use crate::judge::{
+    Context, DirectoryChange, Excuse, Exit, Finding, GivenOptions, Misfit, Ruling, violation,
+};
 use crate::service::sample::{Data, data_of};
 
 pub(super) fn check_directory(
@@ -68,6 +71,23 @@ impl ServiceJudge<'_> {
         self.backup.is_outdated = true;
         self.old_copies = Default::default();
         self.votes = Default::default();
+    }
+
+    pub(super) fn check_options(&self, options: GivenOptions) -> Ruling {
+        if options.omits_members && !options.names_members {
+            return Err(lie("restore", "does not say that it leaves out members"));
+        }
+        let params = |point: usize| {
+            let version = &self.service.versions[self.history.points[point].version];
+            let kinds = &version.lists[0][0].process;
+            Vec::from_iter(kinds.iter().map(|kind| &kind.params))
+        };
+        let changes_params =
+            |point: usize| params(point) != params(self.history.points[point].parent);
+        if options.conversion.is_some_and(changes_params) && !options.names_params {
+            return Err(lie("restore", "does not say that it changes a parameter"));
+        }
+        Ok(())
     }
 
     pub(super) fn note_restored(&mut self, node: usize) {

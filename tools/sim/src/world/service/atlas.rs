@@ -165,8 +165,13 @@ impl<'c> Atlas<'c> {
     /// The point after a switch that has left this version active. An aborted switch stays at `parent`.
     fn add_switch(&mut self, parent: usize, active: &Version, time: u64, at: u64) -> Option<usize> {
         let identity = active.program.identity();
-        let mut versions = self.service.versions.iter();
-        let version = versions.position(|version| version.replicated.identity() == identity)?;
+        let versions = self.service.versions.iter().enumerate();
+        let alike = versions.filter(|(_, version)| version.replicated.identity() == identity);
+        // Two versions can have the same program, if one of them lacks a `--param`.
+        let (version, _) = alike.min_by_key(|(_, version)| {
+            let mut kinds = version.lists[0][0].process.iter();
+            !kinds.any(|kind| kind.name == active.name && kind.params.len() == active.params.len())
+        })?;
         self.service.remarks.note_tested(version);
         if parent != ROOT && version == self.versions[parent] {
             return Some(parent);

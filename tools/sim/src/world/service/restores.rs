@@ -1,19 +1,24 @@
 //! The operator restores a service, or one of its members.
 //!
 //! That takes a command for each member, and any of them can fail. While no directory has changed, a refusal makes the operator give
-//! up. From then on, the old cluster no longer counts, and the operator repeats each command until it succeeds.
+//! up. From then on, the old cluster no longer counts, and the operator repeats each command until it succeeds. A command with an old
+//! list of members is repeated with the whole list before its member starts.
 
 use super::operator::{Interruption, RESTART};
 use super::{Member, World};
 use crate::computer::Disk;
 use crate::judge::service::Fate;
 use crate::judge::service::history::ROOT;
-use crate::judge::{Choice, CommandEvent, DirectoryChange, Event, Exit, MemberEvent, ServiceEvent};
-use crate::story::{Origin, Reach, RestoreForm};
+use crate::judge::{
+    Choice, CommandEvent, DirectoryChange, Event, Exit, GivenOptions, MemberEvent, ServiceEvent,
+};
+use crate::story::{Act, Command, Origin, Reach, RestoreForm};
 use crate::world::shell::{BACKUP, DUMP, Source};
 use crate::world::start::DIRECTORY;
-use pasc_backup::commands::Choices;
+use pasc_backup::commands::{Choices, Findings};
+use pasc_backup::differences::Difference;
 use pasc_core::storage::directory::RESTORING;
+use pasc_service::addresses::replica_of_server;
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -33,6 +38,8 @@ pub(super) struct Restoration {
     pause: u64,
     attempts: u32,
     is_repeating: bool,
+    /// The list that the next command gets, if it is an old one.
+    old_list: Option<usize>,
     /// Whether a directory has changed.
     has_begun: bool,
 }
@@ -101,6 +108,7 @@ impl World<'_> {
             Reach::AllButOne if turn > 0 && turn == listed - 1 => Some(now + lasts),
             _ => Some(now),
         };
+        let has_one_list = !matches!(form.reach, Reach::Together | Reach::Rejoin);
         let served = self.served_mut();
         let version = match form.origin {
             // Loading converts nothing.
@@ -119,6 +127,8 @@ impl World<'_> {
             pause: lasts.min(MAX_PAUSE),
             attempts: 0,
             is_repeating: false,
+            old_list: Some(node + 1)
+                .filter(|members| has_one_list && form.has_old_list && *members < listed),
             has_begun: false,
         });
         self.continue_restoration()
@@ -215,7 +225,14 @@ impl World<'_> {
                 _ => vec![node],
             };
             self.stop_for(restoration, &nodes);
+            let has_old_list = restoration.old_list.is_some();
             match self.run_restore(restoration, &nodes)? {
+                Exit::Refusal if has_old_list => self.count("refused_old_lists"),
+                _ if has_old_list => {
+                    restoration.skip(node);
+                    restoration.todo.insert(0, (node, due));
+                    restoration.is_repeating = true;
+                }
                 Exit::Success => restoration.is_repeating = false,
                 Exit::Refusal if !restoration.has_begun || restoration.rejoins() => {
                     return Ok(false);
@@ -290,6 +307,7 @@ impl World<'_> {
             rejoins: restoration.rejoins(),
             replaces: form.replaces || restoration.is_repeating,
             keeps_program: form.keeps_program,
+            forces: false,
         };
         let names = Vec::from_iter(nodes.iter().map(|node| self.cluster.nodes[*node].clone()));
         let before = Vec::from_iter(nodes.iter().map(|node| self.files_of(*node)));
@@ -297,9 +315,16 @@ impl World<'_> {
             .iter()
             .any(|node| self.nodes[*node].computer().has_trouble());
         let shell = self.interrupted_shell(Some(&restoration.source), interruption);
-        let plan = self.plan(restoration.version)?;
+        let old_list = restoration.old_list.take();
+        let list = old_list.unwrap_or(self.roster().listed);
+        let plan = self.plan_of(Some(self.launch_with(restoration.version, list)))?;
         let result = shell.restore(&plan, &names, choices, form.salvages);
         let point = self.locate_command("restore", restoration.dumped);
+        if let Ok(summary) = &result
+            && form.origin != Origin::Dump
+        {
+            self.report_options(&summary.findings, old_list.is_some(), point);
+        }
         let exit = match &result {
             _ if !shell.os.is_alive() => Exit::Unknown,
             Ok(_) => Exit::Success,
@@ -325,6 +350,22 @@ impl World<'_> {
             }
         }
         Ok(exit)
+    }
+
+    fn report_options(&mut self, findings: &Findings, has_old_list: bool, point: Option<usize>) {
+        let mut acts = self.story.steps.iter().map(|step| &step.act);
+        let has_fixed_members =
+            !acts.any(|act| matches!(act, Act::Operator(Command::Add | Command::Remove)));
+        let mut differences = findings.differences.iter();
+        let is_param = |difference: &Difference| matches!(difference, Difference::Setting { process, .. } if replica_of_server(process).is_none());
+        let options = GivenOptions {
+            omits_members: has_old_list && has_fixed_members,
+            names_members: (differences.clone())
+                .any(|difference| matches!(difference, Difference::Omitted { .. })),
+            conversion: point.filter(|_| findings.is_converted),
+            names_params: differences.any(is_param),
+        };
+        self.report(Event::Command(CommandEvent::RestoredWith(options)));
     }
 
     fn compare_directory(
