@@ -93,6 +93,7 @@ LONG = {
         for commit in ("7fa589d", "f147907", "f4d0b75")
         for server in (ZOOKEEPER, SIMPLEKV)
     ],
+    "histories": [f"HISTORY={history} tests/docs/recovery.py" for history in ("grown", "restored")],
     "all-advice": ["tests/advice/follow.py all"],
     "queues": [f"{SIMPLEKV}/queues.py"],
     "applications": [f"{SIMPLEKV}/applications.py", f"{ZOOKEEPER}/patroni.py"],
@@ -182,7 +183,9 @@ def passes(command: str, timeout_seconds: int, interrupted: threading.Event) -> 
         released.release(commit)
     deadline = time.monotonic() + timeout_seconds
     with tempfile.NamedTemporaryFile("a", prefix="pasc-output-") as output:
-        arguments = ["env", "PASC_TIMINGS=ignore", sys.executable, *shlex.split(command)]
+        words = shlex.split(command)
+        variables = [words.pop(0)] if "=" in words[0] else []
+        arguments = ["env", "PASC_TIMINGS=ignore", *variables, sys.executable, *words]
         code = sandbox.run_sandboxed(arguments, output, lambda: interrupted.is_set() or time.monotonic() > deadline)
         text = Path(output.name).read_text(errors="replace").strip()
     shown = text if code else "    " + text.rpartition("\n")[2]

@@ -8,10 +8,11 @@ import shutil
 import subprocess
 from pathlib import Path
 
-from harness import PASC, chosen_scenarios, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
-from harness.entries import Entries
 from kazoo.client import KazooClient
 from kazoo.exceptions import NodeExistsError
+
+from harness import PASC, chosen_scenarios, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
+from harness.entries import Entries
 
 CLUSTER = "data/cluster.toml"
 NOTES = """
@@ -304,6 +305,10 @@ def stale_survivor():
             wait_for("the survivor", lambda it=last: "no quorum" in it.readiness())
             last.stop()
             assert chosen(first, last.files, older, backup) == chosen(first, backup, last.files) == str(backup)
+            (first.directory / "new-disk").mkdir()
+            assert chosen(first, "new-disk", backup) == str(backup)
+            (first.directory / "new-disk" / "notes.txt").touch()
+            assert "not the directory of a node" in first.pasc("compare", "new-disk", backup, code=5)
             first.pasc("dump", backup, "saved.jsonl")
             assert "cannot tell" in first.pasc("compare", backup, "saved.jsonl", code=6)
 

@@ -12,6 +12,7 @@ use pasc_console::exit::Failed;
 use pasc_core::identity::Identity;
 use pasc_core::options::SavedOptions;
 use pasc_core::recovery::{Error, saved_contents, saved_id, saved_identity, saved_processes};
+use pasc_core::storage::directory::is_unused;
 use pasc_service::module;
 use pasc_vm::Value;
 use pasc_vm::record::contents::Contents;
@@ -30,6 +31,7 @@ pub struct Candidate {
     log: Option<Log>,
 }
 
+#[derive(Default)]
 struct Log {
     /// The commands of each slot that the server has voted for or learned.
     slots: BTreeMap<i64, Value>,
@@ -45,6 +47,12 @@ impl Candidate {
             return Ok(Candidate::default());
         }
         let failed = |error| Failed::file(place.path.display(), pasc_traces::reason(&error));
+        if place.is_directory() && is_unused(&place.files()).map_err(failed)? {
+            return Ok(Candidate {
+                log: Some(Log::default()),
+                ..Candidate::default()
+            });
+        }
         let (nodes, _) = open_nodes(place).map_err(failed)?;
         let Some(files) = nodes.last() else {
             return Ok(Candidate::default());

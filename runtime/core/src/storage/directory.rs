@@ -163,6 +163,13 @@ pub fn has_state(files: &Files) -> io::Result<bool> {
     Ok(is_used && own_files(files)?.iter().any(is_saved))
 }
 
+/// Whether a directory holds nothing, or only what a node writes before it first saves its state.
+pub fn is_unused(files: &Files) -> io::Result<bool> {
+    let own = own_files(files)?;
+    let names = files.system().list(files.path())?;
+    Ok(!has_state(files)? && names.iter().all(|name| name == BLANK || own.contains(name)))
+}
+
 /// Why no node may start in this directory, if a restore has not finished.
 pub fn unfinished_restore(files: &Files) -> io::Result<Option<String>> {
     let explain = |_| {

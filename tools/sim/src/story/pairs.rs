@@ -13,7 +13,7 @@ const fn restore(origin: Origin, reach: Reach) -> RestoreForm {
 /// Each with the most steps that its first command takes. A run that finds more is undecided.
 ///
 /// Version 1 is another program, and the last version is the first one with `--force-rollback`, unless the user has named versions.
-pub const ACTIONS: [(Command, u32); 19] = [
+pub const ACTIONS: [(Command, u32); 22] = [
     (
         Command::BackupAs(BackupForm {
             replaces: true,
@@ -102,6 +102,14 @@ pub const ACTIONS: [(Command, u32); 19] = [
         0,
     ),
     (Command::WrongList { members: 4 }, 0),
+    (Command::OtherDirectory { returning: 3 }, 0),
+    (Command::MistypedAdd { other: Some(1) }, 0),
+    (
+        Command::Move {
+            updates_lists: true,
+        },
+        0,
+    ),
 ];
 
 /// A prime above the number of stories in a round. Multiplying by it spreads any range of seeds over all actions.
