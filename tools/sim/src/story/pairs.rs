@@ -103,12 +103,12 @@ pub const ACTIONS: [(Command, u32); 22] = [
     ),
     (Command::WrongList { members: 4 }, 0),
     (Command::OtherDirectory { returning: 3 }, 0),
-    (Command::MistypedAdd { other: Some(1) }, 0),
+    (Command::MistypedAdd { other: Some(1) }, 32),
     (
         Command::Move {
             updates_lists: true,
         },
-        0,
+        32,
     ),
 ];
 
