@@ -44,13 +44,13 @@ pub const ACTIONS: [(Command, u32); 22] = [
         }),
         9,
     ),
-    (Command::RestoreAs(restore(Origin::Backup, Reach::All)), 88),
+    (Command::RestoreAs(restore(Origin::Backup, Reach::All)), 96),
     (
         Command::RestoreAs(RestoreForm {
             version: Some(1),
             ..restore(Origin::Backup, Reach::AllButOne)
         }),
-        88,
+        96,
     ),
     (
         Command::RestoreAs(RestoreForm {
@@ -58,7 +58,7 @@ pub const ACTIONS: [(Command, u32); 22] = [
             keeps_program: true,
             ..restore(Origin::Backup, Reach::OnlyOne)
         }),
-        88,
+        96,
     ),
     (
         Command::RestoreAs(RestoreForm {
@@ -69,18 +69,18 @@ pub const ACTIONS: [(Command, u32); 22] = [
     ),
     (
         Command::RestoreAs(restore(Origin::Backup, Reach::Rejoin)),
-        88,
+        96,
     ),
     (
         Command::RestoreAs(RestoreForm {
             salvages: true,
             ..restore(Origin::Directory, Reach::All)
         }),
-        88,
+        96,
     ),
     (
         Command::RestoreAs(restore(Origin::Dump, Reach::Together)),
-        260,
+        280,
     ),
     (
         Command::RestoreAs(RestoreForm {
@@ -88,7 +88,7 @@ pub const ACTIONS: [(Command, u32); 22] = [
             replaces: false,
             ..restore(Origin::Dump, Reach::OnlyOne)
         }),
-        88,
+        96,
     ),
     (Command::Add, 32),
     (Command::Remove, 12),

@@ -31,6 +31,8 @@ pub(crate) enum Fate {
 pub(crate) struct Member {
     pub(crate) standing: Standing,
     pub(crate) fate: Fate,
+    /// That of its other directory, if it has one. A restore reaches only the directory in use.
+    pub(super) unused_fate: Option<Fate>,
     /// Whether a fault has destroyed any data on its disk, and it has not recovered since.
     pub(crate) is_destroyed: bool,
     /// Whether it has answered no call since it got an empty disk.
@@ -211,6 +213,11 @@ impl Roster {
     pub(super) fn note_other_directory(&mut self, node: usize, is_empty: bool) {
         let member = &mut self.members[node];
         member.is_misplaced = !member.is_misplaced;
+        if let Some(fate) = member.unused_fate.replace(member.fate)
+            && [fate, member.fate].contains(&Fate::Replaced)
+        {
+            member.fate = fate;
+        }
         member.is_blank = is_empty;
         member.ready_since = None;
         member.point = ROOT;
@@ -239,6 +246,7 @@ impl Roster {
         for member in &mut self.members[..self.listed] {
             member.standing = Standing::Member;
             member.fate = Fate::Replaced;
+            member.unused_fate = member.unused_fate.and(Some(Fate::Replaced));
             member.awaits_data = has_source;
             member.is_destroyed = false;
             member.is_just_restored = false;
@@ -250,6 +258,7 @@ impl Roster {
         self.members[node] = Member {
             standing: Standing::Member,
             fate: Fate::Renewed,
+            unused_fate: self.members[node].unused_fate,
             is_just_restored: true,
             point,
             ..Member::default()
