@@ -9,6 +9,7 @@ use pasc_host::disk::Disk;
 use pasc_service::addresses::{replica_of_server, service_of};
 use pasc_service::{is_replicated, module};
 use pasc_vm::record::contents::{Contents, Item};
+use pasc_vm::upgrade::Schema;
 use pasc_vm::{Program, Value};
 use std::collections::BTreeSet;
 
@@ -96,8 +97,14 @@ fn node_of(plan: &Plan, address: &str) -> String {
     template.map_or_else(|| address.to_owned(), |node| node.replace("{n}", number))
 }
 
+pub(crate) fn has_variables(schema: &Schema, names: &[&str]) -> bool {
+    names
+        .iter()
+        .all(|name| schema.variables().iter().any(|it| it.name == *name))
+}
+
 pub(crate) fn is_paxos_server(state: &Contents) -> bool {
-    crate::data::has_variables(&state.schema, &["promised", "log", "stable"])
+    has_variables(&state.schema, &["promised", "log", "stable"])
 }
 
 /// Such a server has only the list from its options.

@@ -45,7 +45,7 @@ fn every_subset_of_a_directory_recovers_completely_or_is_refused_untouched() {
         node.stop();
     }
     let (directory, mut recovered) = (cluster.data("p1"), 0);
-    for name in ["reserve", "identity-copy", "manifest-copy"] {
+    for name in ["reserve", "identity-copy", "manifest-copy", "pasc-options"] {
         fs::remove_file(directory.join(name)).unwrap();
     }
     let all = contents(&directory);

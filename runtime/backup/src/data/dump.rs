@@ -2,8 +2,9 @@
 
 use super::header::{END, Header, NEEDS_HEADER, OwnLines};
 use super::line;
-use super::source::{Source, active_version, has_variables};
+use super::source::{Source, active_version};
 use crate::environment::Environment;
+use crate::stored::has_variables;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Target;
 use pasc_console::progress::Progress;

@@ -15,7 +15,7 @@ mod survey;
 pub(crate) use dump::dump;
 pub(crate) use load::Dump;
 pub use rehearse::{Rehearsal, rehearse};
-pub(crate) use source::{BEHIND, has_variables, is_source_at, open_nodes};
+pub(crate) use source::{BEHIND, is_source_at, open_nodes};
 pub use source::{Source, active_version, is_source, without_service};
 pub use stored_messages::stored_messages;
 pub use survey::is_dump;

@@ -197,9 +197,3 @@ impl Source {
         Failed::file(self.place.path.display(), problem)
     }
 }
-
-pub(crate) fn has_variables(schema: &Schema, names: &[&str]) -> bool {
-    names
-        .iter()
-        .all(|name| schema.variables().iter().any(|it| it.name == *name))
-}
