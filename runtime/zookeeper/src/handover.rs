@@ -3,7 +3,7 @@
 //! Both keep their files, so one set is always out of date. A note in `dataDir` says which, and how far ZooKeeper's files
 //! went at the handover. If the files contradict the note, nothing starts until the operator has chosen.
 
-use crate::config::Directories;
+use crate::config::{Directories, NOTE};
 use crate::directories::{remove_unfinished, rename, set_aside};
 use crate::export::{Draft, Report};
 use crate::files::{DataFiles, VERSION};
@@ -17,8 +17,6 @@ use std::io::ErrorKind;
 use std::net::TcpListener;
 use std::os::unix::fs::{MetadataExt, lchown};
 use std::path::{Path, PathBuf};
-
-pub(crate) const NOTE: &str = "pasc-handover";
 
 /// Who has the current data.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

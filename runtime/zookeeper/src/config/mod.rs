@@ -17,6 +17,9 @@ use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use toml::{Table, Value};
 
+/// The name of the file that [`Directories::note`] gives.
+pub(crate) const NOTE: &str = "pasc-handover";
+
 /// Where a server keeps its files.
 pub struct Directories {
     /// `dataDir`
@@ -47,7 +50,7 @@ impl Directories {
     /// The file that says whether ZooKeeper or pasc has the current data.
     #[doc(hidden)]
     pub fn note(&self) -> PathBuf {
-        self.data.join(crate::handover::NOTE)
+        self.data.join(NOTE)
     }
 }
 
