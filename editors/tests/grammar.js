@@ -65,6 +65,13 @@ const cases = [
   ["xs.sorted(by (a, (b, _)) => b) + by(a, b)", "keyword.control", "by"],
   ["match n { 0 => reply [a for b in c for a in b] }", "keyword.control", "match reply for for"],
   ["setup a(setup: int) {\n}", "storage", "setup"],
+  ["type Id = int\n    type = 1", "storage", "type"],
+  ["1h30m + 1.5s + 1.5", "constant.numeric.duration", "1h30m 1.5s"],
+  ["0b101 + 0o17", "constant.numeric.integer", "0b101 0o17"],
+  ["xs[1..=2]", "keyword.operator", "..="],
+  ['"{a:*>+8,.2} {b:04x} {P { x: y }:?}"', "constant.other.format", ":*>+8,.2 :04x :?"],
+  ['"{prices["a b"]} c" + d', "variable", "prices d"],
+  ["record R big_endian { a: f32 }", "support.type", "f32"],
 ];
 
 for (const [source, scope, expected] of cases) {

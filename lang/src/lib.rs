@@ -212,7 +212,10 @@ fn checked_files(
 ) -> Result<Checked, Vec<Diagnostic>> {
     let mut diagnostics = files.diagnostics.clone();
     let (module, mut found) = check::check(&files, extras);
-    if !diagnostics.is_empty() {
+    if diagnostics.iter().any(|it| it.code.breaks_structure()) {
+        // The checker has seen only a guess at what the program is.
+        found.clear();
+    } else if !diagnostics.is_empty() {
         // What could not be read may have declared or used the names in question.
         found.retain(|diagnostic| diagnostic.is_error() && !diagnostic.code.is_about_names());
     }

@@ -240,7 +240,11 @@ pub(super) fn restore_into(
         },
         before_change,
     };
-    let summary = commands::restore(&ThisMachine::default(), plan, &request, report);
+    let summary = commands::restore(&ThisMachine::default(), plan, &request, |restored| {
+        let moved = moved_source(&args.backup, &restored);
+        report(restored);
+        moved.into_iter().for_each(say);
+    });
     let summary = summary.map_err(|stopped| stopped.failed)?;
     if args.rejoin {
         say("start the node now; it catches up with the others before it votes");
@@ -288,6 +292,18 @@ pub(super) fn restore_into(
         });
     }
     Ok(Code::Done)
+}
+
+/// A restore from the node's own directory has replaced its source, so repeating it would read the result instead.
+fn moved_source(source: &Path, restored: &Restored) -> Option<String> {
+    let (source, directory) = (
+        source.canonicalize().ok()?,
+        restored.directory.canonicalize().ok()?,
+    );
+    let aside = restored.aside.as_ref()?;
+    (source == directory || directory.parent() == Some(&source)).then(|| {
+        format!("the source is now in {}; give that path to repeat this restore, or to restore other nodes", aside.display())
+    })
 }
 
 /// Whether a difference is in a parameter of a built-in server that only repeats the members, or that each machine has for itself.

@@ -76,6 +76,16 @@ fn follow_witness(plan: &Plan, witness: &Json, entries: &mut Vec<Entry>) {
         );
         if let Some(entry) = entries.iter_mut().find(|it| it.node == node) {
             entry.role = role;
+            // The cluster file may still have an address that the member has left.
+            if let Some(place) =
+                text("place").filter(|it| entry.answer.is_err() && entry.place.as_ref() != Some(it))
+                && let Ok(status) = plan
+                    .endpoint_of_unlisted(&node, &place)
+                    .and_then(|it| ask(&it))
+                && status["node"] == node.as_str()
+            {
+                (entry.place, entry.answer) = (Some(place), Ok(status));
+            }
         } else if role.as_deref() != Some(OUTSIDE) {
             let place = text("place");
             let endpoint = match &place {

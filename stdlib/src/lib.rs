@@ -3,6 +3,9 @@
 //! In: a name. Out: the text of the module. The native functions of the language are in the machine's
 //! own registry, `pasc_vm::natives`.
 
+#[doc(hidden)]
+pub mod released;
+
 macro_rules! modules {
     ($($name:literal)+) => {
         /// Every module, by name.
@@ -10,8 +13,8 @@ macro_rules! modules {
     };
 }
 modules! {
-    "ballot" "bytes" "checkpoint" "clock" "date" "decimal" "list" "lww" "map" "merkle" "port" "quorum" "random"
-    "ring" "service" "text" "window"
+    "ballot" "bytes" "checkpoint" "clock" "date" "decimal" "decimal_text" "list" "lww" "map" "math" "merkle" "port"
+    "quorum" "random" "ring" "service" "text" "window"
 }
 
 /// The text of a module.
@@ -25,6 +28,21 @@ pub fn needs(name: &str) -> Option<&'static str> {
     (name == "service").then_some(
         "`std.service` needs `record State` with a default for each field, and \
         `fn execute(var data: State, command: list<text>) -> Outcome`",
+    )
+}
+
+/// The module that declares a record or enum.
+#[doc(hidden)]
+pub fn module_of_type(name: &str) -> Option<&'static str> {
+    let declares = |line: &str| {
+        let rest = line.strip_prefix("record ").or(line.strip_prefix("enum "));
+        rest.and_then(|rest| rest.split([' ', '<']).next()) == Some(name)
+    };
+    Some(
+        MODULES
+            .iter()
+            .find(|(_, text)| text.lines().any(declares))?
+            .0,
     )
 }
 
@@ -43,8 +61,11 @@ mod tests {
         for name in names() {
             let text = module(name).unwrap_or_default();
             assert!(text.starts_with("//! "), "{name}");
-            // `service` compiles only as a part of a program, so its tests are in `tests/services/std_service/service.pasc`.
-            assert!(text.contains("\ntest \"") || name == "service", "{name}");
+            // These compile only as a part of a program, so `tests/stdlib/mod.rs` knows where their tests are.
+            assert!(
+                text.contains("\ntest \"") || ["decimal", "service"].contains(&name),
+                "{name}"
+            );
         }
         assert_eq!(module("quorums"), None);
     }

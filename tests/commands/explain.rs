@@ -177,7 +177,7 @@ fn an_unknown_code_is_wrong_usage_with_a_near_one() {
 /// A program with an error that has a label and a warning that has a hint.
 const TWO_FINDINGS: &str = "message Ask { n: int }\n\
     message Ask { n: int }\n\
-    on Ask { let größe = 1 }\n";
+    on Ask { debug(\"größe\", size) }\n";
 
 #[test]
 fn check_gives_each_finding_as_a_json_object() {

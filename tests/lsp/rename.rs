@@ -276,7 +276,7 @@ fn a_rename_that_would_break_or_change_the_program_is_refused() {
         "total",
     );
     assert!(refusal.unwrap_err().contains("`total` is declared twice"));
-    editor.save("b.pasc", "use std.service\nuse \"./c.pasc\"\n");
+    editor.save("b.pasc", "use \"./c.pasc\"\nrecord Outcome {}\n");
     editor.save("d.pasc", "use \"./c.pasc\"\n");
     let refusal = rename(&mut editor, "c.pasc", "record ‸Result {}", "Outcome");
     assert!(refusal.unwrap_err().contains("`Outcome` is declared twice"));

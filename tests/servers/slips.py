@@ -255,6 +255,7 @@ def other_options():
                 assert f"n3 had the address 127.0.0.1:{members[2].node_port} in the source, and now has 127.0.0.1:1" in output, output
                 assert kind is not Service or "`motto`" in output and "secret" not in output and "limit `outputs`" in output, output
             first.flags = usual
+            assert "the source is now in" in members[1].restore(members[1].files)
             assert "in the source" not in restore_all(members, backup)
             check(members, "early")
 

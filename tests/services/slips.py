@@ -127,6 +127,14 @@ def moving(hosts):
             spared.stop()
             assert add(other) == total
             await_log(spared.start(), f"n3 has moved from {hosts.place(3)} to {hosts.place(4)}")
+        assert hosts.place(4) in first.pasc("members", CLUSTER, "list")
+        first.pasc("status", CLUSTER, "--ready", "--wait=120s")
+        first.pasc("backup", CLUSTER, "moved.backup", "--wait=120s")
+        for member in (first, second):
+            member.stop()
+        assert "n3 is still running" in first.restore("moved.backup", code=2)
+        for member in (first, second):
+            member.start()
         # A list with any other address still wins, as when all members move at once.
         wait_until_caught_up([first, second, moved])
         for member in (first, second):

@@ -25,13 +25,14 @@ fn modules() -> Vec<(String, String)> {
 #[test]
 fn the_tests_of_every_module_pass() {
     for (name, _) in modules() {
-        // `std.service` compiles only as a part of a program.
-        let folder = if name == "service" {
-            "tests/services/std_service"
-        } else {
-            "stdlib"
+        let file = match name.as_str() {
+            // It compiles only as a part of a program.
+            "service" => "tests/services/std_service/service.pasc".to_owned(),
+            // It calls native functions, which only the built-in copy may.
+            "decimal" => "tests/language/tests/decimals.pasc".to_owned(),
+            _ => format!("stdlib/{name}.pasc"),
         };
-        let ran = pasc(&["test", &text(&root().join(format!("{folder}/{name}.pasc")))]);
+        let ran = pasc(&["test", &text(&root().join(file))]);
         assert_eq!(ran.code, 0, "{}", ran.err);
         assert!(!ran.err.contains("warning"), "{}", ran.err);
     }

@@ -79,7 +79,9 @@ fn call(types: &Types, code: &mut Assembler, native: Native) {
     };
     let (bytes, float) = (reg::ENTRY, reg::CALLED);
     emit_native(code, id(Native::ToBytes), bytes, &[reg::TEXT]);
-    emit_native(code, id(Native::IntToFloat), float, &[reg::THREE]);
+    let is_inverse = matches!(native, Native::FloatAsin | Native::FloatAcos);
+    let number = if is_inverse { reg::ONE } else { reg::THREE };
+    emit_native(code, id(Native::IntToFloat), float, &[number]);
     if native == Native::CountedAt {
         emit_native(code, id(Native::Counted), bytes, &[bytes, reg::ONE]);
         return emit_native(code, id(native), reg::PLACE, &[bytes, reg::ZERO]);

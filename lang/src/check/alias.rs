@@ -124,7 +124,7 @@ fn local((local, ty): (LocalId, TypeId), span: Span) -> Expr {
 pub(super) fn has_alias(pattern: &ast::Pattern) -> bool {
     match &pattern.kind {
         PatternKind::Var(_) => true,
-        PatternKind::Name(_) | PatternKind::Literal(_) => false,
+        PatternKind::Name(_) | PatternKind::Literal(_) | PatternKind::Range(..) => false,
         PatternKind::Call(_, parts)
         | PatternKind::Variant(_, _, parts)
         | PatternKind::Tuple(parts) => parts.iter().any(has_alias),

@@ -3,6 +3,7 @@
 //! An attempt with a value assigns it to a hidden option. `fail value` writes the parts of that option instead, which no
 //! failure undoes, so what runs after a failure first looks whether there is a value.
 
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
@@ -24,10 +25,10 @@ impl Checker<'_> {
     pub(super) fn attempt_statement(&mut self, attempt: &ast::Attempt) -> Option<StatementKind> {
         let variables = self.changeable_variables();
         self.scope.attempts.push(None);
-        let body = self.block(&attempt.body);
+        let body = self.in_attempt(attempt, |checker| checker.block(&attempt.body));
         self.scope.attempts.pop();
         let otherwise = match &attempt.otherwise {
-            Some(block) => self.block(block)?,
+            Some(block) => self.after_failure(attempt, |checker| checker.block(block))?,
             None => Block::new(Vec::new()),
         };
         Some(StatementKind::Attempt(Attempt {
@@ -35,6 +36,46 @@ impl Checker<'_> {
             otherwise,
             variables,
         }))
+    }
+
+    pub(super) fn in_attempt<T>(
+        &mut self,
+        attempt: &ast::Attempt,
+        check: impl FnOnce(&mut Self) -> T,
+    ) -> T {
+        let outer = std::mem::replace(&mut self.scope.explains_failure, attempt.reason.is_some());
+        let body = check(self);
+        self.scope.explains_failure = outer;
+        body
+    }
+
+    pub(super) fn declare_reason(&mut self, attempt: &ast::Attempt) -> Option<LocalId> {
+        self.declare(attempt.reason.as_ref()?, Some(self.names.basic.text), false)
+    }
+
+    /// Checks the `else` block, which sees the reason.
+    fn after_failure(
+        &mut self,
+        attempt: &ast::Attempt,
+        check: impl FnOnce(&mut Self) -> Option<Block>,
+    ) -> Option<Block> {
+        self.scoped(|checker| {
+            let local = checker.declare_reason(attempt);
+            let mut block = check(checker)?;
+            if let Some(local) = local {
+                let span = checker.scope.locals[local.0].span;
+                let value =
+                    checker.native_expr(Native::FailureReason, vec![checker.number(0, span)], span);
+                block.statements.insert(
+                    0,
+                    Statement {
+                        kind: StatementKind::Let { local, value },
+                        span,
+                    },
+                );
+            }
+            Some(block)
+        })
     }
 
     /// An attempt with a value.
@@ -70,7 +111,7 @@ impl Checker<'_> {
             fails_with: false,
             sketch: None,
         }));
-        let body = self.value_block(&attempt.body, hint);
+        let body = self.in_attempt(attempt, |checker| checker.value_block(&attempt.body, hint));
         let outcome = self.scope.attempts.pop().flatten()?;
         let found = body.as_ref().and_then(|body| body.value.as_ref());
         let found = found.map(|value| (value.ty, value.span));
@@ -78,7 +119,8 @@ impl Checker<'_> {
             self.same_type(expected, found, span)?;
         }
         let known = outcome.ty.or(found.map(|(ty, _)| ty));
-        let otherwise = self.value_block(otherwise, known);
+        let otherwise =
+            self.after_failure(attempt, |checker| checker.value_block(otherwise, known));
         let (mut body, mut otherwise) = (body?, otherwise?);
         let last = otherwise.value.as_ref().map(|value| value.ty);
         let Some(ty) = known.or(last) else {
@@ -138,6 +180,16 @@ impl Checker<'_> {
         span: Span,
         out: &mut Vec<Statement>,
     ) -> Option<StatementKind> {
+        if self.scope.explains_failure && !self.scope.attempts.is_empty() {
+            // Only a runtime error leaves a reason.
+            let reason = match value {
+                Some(reason) => self.expr_of(reason, self.names.basic.text)?,
+                None => self.text_literal("failed", span),
+            };
+            let kind = StatementKind::Expr(self.native_expr(Native::FailWith, vec![reason], span));
+            out.push(Statement { kind, span });
+            return Some(StatementKind::Undo);
+        }
         if let Some(value) = value
             && let Some(Some(Outcome {
                 sketch: Some(_), ..
@@ -162,7 +214,7 @@ impl Checker<'_> {
         let given = given?;
         let Some((option, _)) = outcome else {
             let message = "this attempt has no value, so it cannot fail with one";
-            let hint = "give it one: `let result = attempt { … } else { … }`";
+            let hint = "give it one, `let result = attempt { … } else { … }`, or name the reason: `attempt { … } else why { … }`";
             return self.reject(Diagnostic::new(&codes::MISMATCH, given.span, message).hint(hint));
         };
         if let Some(Some(outcome)) = self.scope.attempts.last_mut() {

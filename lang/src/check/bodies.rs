@@ -6,6 +6,7 @@ use super::flow::{Builder, Graph};
 use super::origin::{Variable, variables};
 use super::replaced::{MatchedPart, matched_parts};
 use super::scope::Scope;
+use super::stale::WriteBack;
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::typed::{Block, Function, FunctionId};
@@ -23,6 +24,7 @@ pub(super) struct BodyFlow {
     pub(super) parts: Vec<MatchedPart>,
     /// Its `var` variables, without the parameters.
     pub(super) variables: Vec<Variable>,
+    pub(super) write_backs: Vec<WriteBack>,
 }
 
 impl Checker<'_> {
@@ -43,6 +45,11 @@ impl Checker<'_> {
                 true => Vec::new(),
                 false => variables(self, &builder),
             },
+            write_backs: if self.names.module(&self.functions.module).is_library {
+                Vec::new()
+            } else {
+                self.write_backs(&builder)
+            },
             graph: builder.finish(),
             span,
             dropped,
@@ -56,6 +63,7 @@ impl Checker<'_> {
         let bodies = std::mem::take(&mut self.functions.bodies);
         self.check_replaced_parts(&bodies);
         self.warn_of_lost_changes(&bodies);
+        self.warn_of_stale_copies(&bodies);
         let Some(functions) = functions else { return };
         for body in &bodies {
             self.warn_of_unstored(body, functions);

@@ -94,7 +94,7 @@ impl Checker<'_> {
         arguments: &[ast::Expr],
         span: Span,
     ) -> Option<Option<Expr>> {
-        let inside = self.functions.module == PRELUDE;
+        let inside = self.names.module(&self.functions.module).is_library;
         let hidden = name.text.strip_prefix("native_").filter(|_| inside);
         let known = |name: &str| Native::ALL.iter().copied().find(|it| it.name() == name);
         let native = hidden
@@ -180,6 +180,15 @@ impl Checker<'_> {
             }
             "native_sample" if self.functions.module == PRELUDE => {
                 return self.picked_key(Query::Sample, name, arguments, span);
+            }
+            "native_shown" | "native_parts_shown" if self.functions.module == PRELUDE => {
+                let [value] = self.arguments(name, arguments)?;
+                let value = self.expr(value, None)?;
+                return if name.text == "native_shown" {
+                    self.shown(value)
+                } else {
+                    self.parts_shown(&value)
+                };
             }
             "min" | "max" => return self.extreme(name, arguments, hint, span),
             "encode" | "digest" => {

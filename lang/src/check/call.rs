@@ -65,8 +65,11 @@ impl<'a> Checker<'a> {
 
     /// The function `module.name`, if the base is the name of a module.
     pub(super) fn module_function(&self, base: &ast::Expr, name: &ast::Name) -> Option<usize> {
-        let (_, module) = self.module_before(base)?;
-        self.names.function(module, &name.text)
+        let (prefix, module) = self.module_before(base)?;
+        let is_method = |ty| self.receiver(ty).method(&name.text).is_some();
+        self.names
+            .function(module, &name.text)
+            .filter(|_| !self.own_value_wins(prefix, module, name, is_method))
     }
 
     /// A call whose value is used; `None` if the expression calls no declared function.
@@ -115,6 +118,65 @@ impl<'a> Checker<'a> {
     ) -> Option<Expr> {
         let called = self.prelude(function, given, name, hint, span)?;
         self.value_of(called, span)
+    }
+
+    /// A call that the compiler adds, of a function of the prelude or of a standard module.
+    fn library_call(
+        &mut self,
+        module: &str,
+        function: &str,
+        given: Vec<Given<'_>>,
+        span: Span,
+    ) -> Option<Called> {
+        let name = ast::Name {
+            text: function.to_owned(),
+            span,
+        };
+        self.called(
+            self.names.function(module, function)?,
+            &name,
+            given,
+            None,
+            span,
+        )
+    }
+
+    pub(super) fn library_value(
+        &mut self,
+        module: &str,
+        function: &str,
+        given: Vec<Given<'_>>,
+        span: Span,
+    ) -> Option<Expr> {
+        let called = self.library_call(module, function, given, span)?;
+        self.value_of(called, span)
+    }
+
+    /// The call that stands for `place += value` or its like.
+    pub(super) fn updating_call(
+        &mut self,
+        module: &str,
+        function: &str,
+        place: Place,
+        value: Expr,
+        span: Span,
+    ) -> Option<StatementKind> {
+        let local = match place.root {
+            Root::Local(local) => Some((local, self.scope.locals[local.0].used)),
+            Root::State(_) => None,
+        };
+        let called = self.library_call(
+            module,
+            function,
+            vec![Given::Place(place), Given::Value(value)],
+            span,
+        )?;
+        // As with other operators: what is only added to is not used.
+        if let Some((local, used)) = local {
+            self.scope.locals[local.0].used = used;
+        }
+        self.forget_places(&called);
+        Some(called.statement())
     }
 
     fn called(
@@ -231,7 +293,7 @@ impl<'a> Checker<'a> {
         if value.ty == ty {
             return Some(value);
         }
-        self.reject(self.mismatch(ty, value.ty, value.span))
+        self.same_type(ty, value.ty, value.span).and(None)
     }
 
     /// The types for which a generic function is called: those of its arguments, or else of the

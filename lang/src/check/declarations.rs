@@ -142,7 +142,15 @@ impl<'a> Checker<'a> {
         };
         self.computing = module;
         let (reported, used_bytes) = (self.names.diagnostics.len(), self.used_bytes);
-        let value = self.in_module(module, |checker| checker.constant(value, ty));
+        let value = self.in_module(module, |checker| match declared.ty.form {
+            ast::TypeForm::Inferred => {
+                checker.scope = Scope::new(Region::Constant);
+                let value = checker.expr(value, None)?;
+                checker.names.constants[index].ty = Some(value.ty);
+                checker.evaluated(&value)
+            }
+            _ => checker.constant(value, ty),
+        });
         if std::mem::take(&mut self.is_waiting) && can_wait {
             self.names.diagnostics.truncate(reported);
             self.used_bytes = used_bytes;
@@ -241,6 +249,7 @@ impl<'a> Checker<'a> {
     fn no_initial_value(&mut self, variable: &ast::Variable, ty: TypeId) {
         let name = &variable.name.text;
         let hint = match self.names.types.get(ty) {
+            _ if self.is_decimal(ty) => format!("write `{name}: Decimal = 0`"),
             Some(Type::Int) => format!("write `{name}: int = 0`"),
             Some(Type::Float) => format!("write `{name}: float = 0.0`"),
             Some(Type::Bool) => format!("write `{name}: bool = false`"),
@@ -267,7 +276,11 @@ impl<'a> Checker<'a> {
     pub(super) fn constant(&mut self, value: &ast::Expr, ty: Option<TypeId>) -> Option<Value> {
         self.scope = Scope::new(Region::Constant);
         let value = self.maybe_of(value, ty)?;
-        match evaluate(&value, &self.names.types) {
+        self.evaluated(&value)
+    }
+
+    fn evaluated(&mut self, value: &Expr) -> Option<Value> {
+        match evaluate(value, &self.names.types) {
             Ok(value) => Some(value),
             Err(diagnostic) => self.reject(diagnostic),
         }

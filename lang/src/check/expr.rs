@@ -6,7 +6,7 @@ use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, codes, phrases};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -39,7 +39,21 @@ impl Checker<'_> {
         if expected == found {
             return Some(());
         }
-        let hint = self.conversion(expected, found);
+        let is_quotient = found == self.names.basic.int
+            && self.has_fractions(expected)
+            && self.source.slice(span).contains('/');
+        let hint = if is_quotient {
+            let method = if self.is_decimal(expected) {
+                "to_decimal"
+            } else {
+                "to_float"
+            };
+            Some(format!(
+                "dividing an `int` drops the fraction, so convert first: `a.{method}() / b.{method}()`"
+            ))
+        } else {
+            self.conversion(expected, found)
+        };
         self.reject(self.mismatch(expected, found, span).maybe_hint(hint))
     }
 
@@ -60,13 +74,30 @@ impl Checker<'_> {
                 "check it with `if let some(x) = …` or `.is_some()`"
             }
             (Some(Type::Bool), Some(Type::Int)) => "compare the number: `x != 0`",
-            (Some(Type::Float), Some(Type::Int)) => {
-                "write a fraction, as in `2.0`, or convert it with `.to_float()`"
+            (Some(Type::Float), Some(Type::Int)) => "convert it with `.to_float()`",
+            (Some(Type::Float), _) if self.is_decimal(found) => {
+                "to stay exact, declare the other value as in `var total: Decimal = 0`; otherwise convert this one, as in `amount.to_float()`"
             }
-            (Some(Type::Int), Some(Type::Float)) => {
-                "convert it with `.to_int()`, or the other number with `.to_float()`"
+            (_, Some(Type::Int)) if self.is_decimal(expected) => "convert it with `.to_decimal()`",
+            (_, Some(Type::Float)) if self.is_decimal(expected) => {
+                "a literal is exact only if it is declared as in `let rate: Decimal = 0.075`; round a computed `float` with `.to_decimal(places)`"
             }
-            (Some(Type::Duration), Some(Type::Int)) => "add a unit, such as `5s` or `50ms`",
+            (_, Some(Type::Text)) if self.is_decimal(expected) => {
+                "write the number without quotes, or read a text with `decimal.parse(t)`"
+            }
+            (Some(Type::Int), _) if self.has_fractions(found) => {
+                "to keep the fraction, give the other value this type; to drop it, use `.to_int()`"
+            }
+            (Some(Type::Text), _) if found == basic.int || self.has_fractions(found) => {
+                "convert it with `.to_text()`"
+            }
+            _ if self.type_name(expected) == self.type_name(found) => {
+                "the program and a standard module each have a type with this name; rename yours"
+            }
+            _ if self.is_decimal(found) => return None,
+            (Some(Type::Duration), Some(Type::Int)) => {
+                "add a unit, such as `5s` or `50ms`, or multiply by one: `n * 1s`"
+            }
             (Some(&Type::List { element }), _) if element == found => {
                 "write a list: `[x]`; to add one element, use `.push(x)`"
             }
@@ -111,6 +142,11 @@ impl Checker<'_> {
         let basic = self.names.basic;
         let span = expr.span;
         let (kind, ty) = match &expr.kind {
+            ast::ExprKind::Int(value)
+                if let Some(ty) = hint.filter(|ty| self.has_fractions(*ty)) =>
+            {
+                return self.whole_literal(*value, ty, span);
+            }
             ast::ExprKind::Int(value) => {
                 (ExprKind::Int(self.int(*value, basic.int, span)?), basic.int)
             }
@@ -118,7 +154,10 @@ impl Checker<'_> {
                 let micros = self.int(*micros, basic.duration, span)?;
                 (ExprKind::Int(micros), basic.duration)
             }
-            ast::ExprKind::Float(value) => (ExprKind::Float(*value), basic.float),
+            ast::ExprKind::Float(_, digits) if hint.is_some_and(|ty| self.is_decimal(ty)) => {
+                return self.decimal_literal(digits, span);
+            }
+            ast::ExprKind::Float(value, _) => (ExprKind::Float(*value), basic.float),
             ast::ExprKind::Bool(value) => (ExprKind::Bool(*value), basic.bool),
             ast::ExprKind::Text(text) if hint == Some(basic.address) => {
                 return self.address(text, span);
@@ -161,7 +200,9 @@ impl Checker<'_> {
             ast::ExprKind::Quantifier(name, body, clause) => {
                 return self.quantifier(name, body, clause, hint, span);
             }
-            ast::ExprKind::Unary(operator, operand) => return self.unary(*operator, operand, span),
+            ast::ExprKind::Unary(operator, operand) => {
+                return self.unary(*operator, operand, hint, span);
+            }
             ast::ExprKind::Binary(operator, left, right) => {
                 return self.binary(*operator, left, right, hint, span);
             }
@@ -190,12 +231,13 @@ impl Checker<'_> {
             ast::ExprKind::Interpolation(texts, values) => {
                 return self.interpolation(texts, values, span);
             }
+            ast::ExprKind::Formatted(value, format) => return self.formatted(value, format),
             ast::ExprKind::Lambda(..) => {
-                let message = "`x => …` works only in `sorted` and `find`";
+                let message =
+                    "`x => …` works only in built-in methods, such as `sorted` and `find`";
                 return self.reject(
-                    Diagnostic::new(&codes::MISMATCH, span, message).hint(
-                        "use a comprehension such as `[x * 2 for x in xs]`, or declare a `fn`",
-                    ),
+                    Diagnostic::new(&codes::MISMATCH, span, message)
+                        .hint("declare a `fn`, and pass its name"),
                 );
             }
             ast::ExprKind::Error => return None,
@@ -263,7 +305,7 @@ impl Checker<'_> {
                 .names
                 .near(&name.text, fields.iter().map(|field| field.name.as_str())),
         };
-        let message = format!("`{}` has no field `{}`", self.type_name(record), name.text);
+        let message = phrases::unknown_member(&self.type_name(record), "field", &name.text);
         self.reject(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).maybe_hint(hint))
     }
 
@@ -375,84 +417,6 @@ impl Checker<'_> {
                 let kind = make(base, from, length);
                 Some(Expr::new(kind, ty, span))
             }),
-        }
-    }
-
-    /// `"a {value} b"`
-    fn interpolation(
-        &mut self,
-        texts: &[String],
-        values: &[ast::Expr],
-        span: Span,
-    ) -> Option<Expr> {
-        let ty = self.names.basic.text;
-        let blob = |text: &String| Expr::new(ExprKind::Blob(text.clone().into_bytes()), ty, span);
-        let mut parts: Vec<Expr> = Vec::new();
-        let mut complete = true;
-        for (index, text) in texts.iter().enumerate() {
-            if !text.is_empty() {
-                parts.push(blob(text));
-            }
-            let Some(value) = values.get(index) else {
-                continue;
-            };
-            match self.expr(value, None).and_then(|value| self.as_text(value)) {
-                Some(value) => parts.push(value),
-                None => complete = false,
-            }
-        }
-        let join = |left: Expr, right: Expr| {
-            Expr::new(
-                ExprKind::Arithmetic(Arithmetic::Join, left.into(), right.into()),
-                ty,
-                span,
-            )
-        };
-        let whole = parts.into_iter().reduce(join)?;
-        complete.then_some(whole)
-    }
-
-    /// A value as text.
-    pub(super) fn as_text(&mut self, value: Expr) -> Option<Expr> {
-        let (text, span) = (self.names.basic.text, value.span);
-        let literal = |text_value: &str| {
-            Expr::new(ExprKind::Blob(text_value.as_bytes().to_vec()), text, span)
-        };
-        match self.types().get(value.ty) {
-            Some(Type::Text) => Some(value),
-            Some(Type::Int) => Some(self.native_expr(Native::IntToText, vec![value], span)),
-            Some(Type::Float) => Some(self.native_expr(Native::FloatToText, vec![value], span)),
-            Some(Type::Duration) => {
-                let digits = self.native_expr(Native::IntToText, vec![value], span);
-                let unit = literal("us").into();
-                let kind = ExprKind::Arithmetic(Arithmetic::Join, digits.into(), unit);
-                let ty = text;
-                Some(Expr::new(kind, ty, span))
-            }
-            Some(Type::Address) => {
-                let kind = ExprKind::ToText(value.into());
-                let ty = text;
-                Some(Expr::new(kind, ty, span))
-            }
-            Some(Type::Bool) => {
-                let block = |text: &str| Block::with_value(Vec::new(), literal(text));
-                let arm = Arm::new(value, block("true"));
-                let (arms, otherwise) = (vec![arm], block("false"));
-                let kind = ExprKind::If { arms, otherwise };
-                let ty = text;
-                Some(Expr::new(kind, ty, span))
-            }
-            _ => {
-                let message = format!("`{}` cannot be converted to text", self.type_name(value.ty));
-                let hint = match self.type_name(value.ty).as_str() {
-                    "Decimal" => "use `decimal.to_text(value, places)`",
-                    "Date" => "use `date.to_text(value)`",
-                    _ => {
-                        "numbers, booleans, addresses and durations can; for bytes, use `.to_text()` or `.to_hex()`"
-                    }
-                };
-                self.reject(Diagnostic::new(&codes::MISMATCH, span, message).hint(hint))
-            }
         }
     }
 }

@@ -14,7 +14,8 @@ use super::pattern::Taken;
 use super::scope::Outcome;
 use super::sketch::{Form, Sketch};
 use crate::source::Span;
-use crate::syntax::ast::{self, BinaryOperator, ExprKind, StatementKind};
+use crate::syntax::ast::BinaryOperator::{Add, Div, Mul, Rem, Sub};
+use crate::syntax::ast::{self, ExprKind, StatementKind, UnaryOperator};
 use crate::typed::LocalId;
 
 /// The arguments of a generic function, or the fields of a generic record, with the types that are written for them.
@@ -37,6 +38,8 @@ impl<'a> Checker<'a> {
         }
         match &expr.kind {
             ExprKind::Name(name) => name == "none",
+            ExprKind::Int(_) | ExprKind::Float(..) => true,
+            ExprKind::Unary(UnaryOperator::Negate, operand) => self.is_flexible(operand),
             ExprKind::Text(_) | ExprKind::Set(_) | ExprKind::Map(_) | ExprKind::Attempt(_) => true,
             ExprKind::SetComprehension(..) | ExprKind::MapComprehension(..) => true,
             ExprKind::List(items) => items.is_empty() || any(items),
@@ -45,13 +48,18 @@ impl<'a> Checker<'a> {
             ExprKind::ListComprehension(item, _) | ExprKind::Slice(item, ..) => {
                 self.is_flexible(item)
             }
-            ExprKind::Binary(BinaryOperator::Add, left, right) => {
+            ExprKind::Binary(Add | Sub | Mul | Div | Rem, left, right) => {
                 self.is_flexible(right) && self.is_flexible(left)
             }
             ExprKind::If(value) => self.has_flexible_branch(value),
             ExprKind::Match(value) => value.arms.iter().any(|it| self.ends_flexibly(&it.body)),
             _ => false,
         }
+    }
+
+    /// Whether an expression is made of number literals, so that its context decides its type.
+    pub(super) fn is_open_number(&mut self, expr: &ast::Expr) -> bool {
+        self.is_flexible(expr) && matches!(self.sketch(expr), Sketch::Number | Sketch::Fraction)
     }
 
     fn has_flexible_branch(&self, value: &ast::If) -> bool {
@@ -145,15 +153,23 @@ impl<'a> Checker<'a> {
 
     /// What is known about the type of an expression without its context.
     pub(super) fn sketch(&mut self, expr: &ast::Expr) -> Sketch {
-        if let Some(known) = self.scope.sketches.get(&expr.span) {
-            return known.clone();
+        match expr.kind {
+            ExprKind::Int(_) => return Sketch::Number,
+            ExprKind::Float(..) => return Sketch::Fraction,
+            _ if let Some(known) = self.scope.sketches.get(&expr.span) => return known.clone(),
+            _ => {}
         }
         let sketch = self.on_trial(expr.span, |checker| match checker.is_flexible(expr) {
             true => checker.flexible_sketch(expr),
-            false => (checker.expr(expr, None)).map_or(Sketch::Failed, |it| Sketch::Known(it.ty)),
+            false => checker.checked_sketch(expr),
         });
         self.scope.sketches.insert(expr.span, sketch.clone());
         sketch
+    }
+
+    fn checked_sketch(&mut self, expr: &ast::Expr) -> Sketch {
+        self.expr(expr, None)
+            .map_or(Sketch::Failed, |checked| Sketch::Known(checked.ty))
     }
 
     /// Runs `check` on the code at `span`, and undoes all that the real check of that code will do again.
@@ -226,7 +242,12 @@ impl<'a> Checker<'a> {
                 Form::Option.with([self.common_sketch(values)])
             }
             ExprKind::Call(_, values) => self.common_sketch(values),
-            ExprKind::Slice(base, ..) => self.sketch(base),
+            ExprKind::Slice(base, ..) | ExprKind::Unary(_, base) => self.sketch(base),
+            ExprKind::Binary(Mul | Div, left, right)
+                if !self.is_open_number(left) || !self.is_open_number(right) =>
+            {
+                self.checked_sketch(expr)
+            }
             ExprKind::Binary(_, left, right) => self.common_sketch([&**left, &**right]),
             ExprKind::ListComprehension(item, clause) => {
                 self.clauses(clause);
@@ -333,11 +354,16 @@ impl<'a> Checker<'a> {
             fails_with: false,
             sketch: Some(Sketch::Unknown),
         }));
-        let body = self.block_sketch(&value.body);
+        let body = self.in_attempt(value, |checker| checker.block_sketch(&value.body));
         let outcome = self.scope.attempts.pop().flatten();
         let failures = outcome.and_then(|it| it.sketch).unwrap_or(Sketch::Unknown);
-        let otherwise = value.otherwise.as_ref();
-        let otherwise = otherwise.map_or(Sketch::Unknown, |it| self.block_sketch(it));
+        let otherwise = self.scoped(|checker| {
+            checker.declare_reason(value);
+            value
+                .otherwise
+                .as_ref()
+                .map_or(Sketch::Unknown, |block| checker.block_sketch(block))
+        });
         self.agreed(self.agreed(failures, body), otherwise)
     }
 
@@ -404,7 +430,7 @@ impl<'a> Checker<'a> {
             (List, "contains" | "count" | "index_of", [item]) => List.with([self.sketch(item)]),
             (List, "get_or", [_, default]) => List.with([self.sketch(default).merge(result)]),
             (List, "get" | "first" | "last" | "min" | "max" | "find", _) => List.with([found]),
-            (List, "sorted" | "reversed" | "to_set", _) => List.with([element]),
+            (List, "sorted" | "reversed" | "to_set" | "filter", _) => List.with([element]),
             (Set | Braces, "contains", [item]) => Set.with([self.sketch(item)]),
             (Set | Braces, "sorted" | "to_list", _) => Set.with([element]),
             (Set | Braces, "is_subset", [other]) => self.sketch(other),
@@ -420,6 +446,7 @@ impl<'a> Checker<'a> {
             (Form::Option, "get_or", [default]) => {
                 Form::Option.with([self.sketch(default).merge(result)])
             }
+            (Form::Option, "unwrap", _) => Form::Option.with([result]),
             (_, "copy", _) => result,
             _ => Sketch::Unknown,
         };

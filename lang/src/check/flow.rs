@@ -127,6 +127,15 @@ pub(super) enum Initial<'b> {
     Element(&'b Clause),
 }
 
+/// An assignment, or an insertion into a map.
+pub(super) struct Store<'b> {
+    pub(super) node: usize,
+    pub(super) span: Span,
+    pub(super) place: &'b Place,
+    pub(super) value: &'b Expr,
+    pub(super) is_insert: bool,
+}
+
 /// Builds the graph of a body.
 pub(super) struct Builder<'b> {
     nodes: Vec<Node>,
@@ -139,6 +148,7 @@ pub(super) struct Builder<'b> {
     sinks: Vec<Sink>,
     pub(super) scope: &'b Scope,
     pub(super) initial: BTreeMap<LocalId, Initial<'b>>,
+    pub(super) stores: Vec<Store<'b>>,
 }
 
 impl<'b> Builder<'b> {
@@ -157,6 +167,7 @@ impl<'b> Builder<'b> {
             sinks: vec![Sink::Result],
             scope,
             initial: BTreeMap::new(),
+            stores: Vec::new(),
         };
         builder.block(body);
         builder
@@ -315,6 +326,17 @@ impl<'b> Builder<'b> {
         }
         self.expr(value);
         self.change(ChangeKind::Replace, place, None, span, false);
+        self.note_store(place, value, span, false);
+    }
+
+    fn note_store(&mut self, place: &'b Place, value: &'b Expr, span: Span, is_insert: bool) {
+        self.stores.extend(self.current.map(|node| Store {
+            node,
+            span,
+            place,
+            value,
+            is_insert,
+        }));
     }
 
     fn put(&mut self, place: &'b Place, value: &'b Expr, span: Span) {
@@ -324,6 +346,7 @@ impl<'b> Builder<'b> {
         self.keys(before);
         let target = self.target(place, span, false);
         self.add(Event::Change(ChangeKind::Replace, target));
+        self.note_store(place, value, span, true);
     }
 
     fn change_list(&mut self, place: &'b Place, change: &'b ListChange, span: Span) {
@@ -388,7 +411,7 @@ impl<'b> Builder<'b> {
         }
     }
 
-    fn path(&self, place: &Place) -> Path {
+    pub(super) fn path(&self, place: &Place) -> Path {
         let steps = place.path.iter().map(|step| match step {
             PathStep::Field { index, .. } => Step::Field(*index),
             PathStep::Index { key, .. } => self.key(key),

@@ -7,11 +7,11 @@ use pasc_vm::program::{MessageId, TimerId};
 use pasc_vm::types::{Field, Type, TypeId};
 
 use super::checker::{Checker, all};
-use super::modules::unqualified;
 use super::scope::{Region, Scope};
 use super::startup::Checked;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::declared_twice;
+use crate::resolve::unqualified;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::constant::evaluate;

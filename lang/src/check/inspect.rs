@@ -6,7 +6,6 @@
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
-use super::method_table::Receiver;
 use super::scope::{Region, Scope};
 use crate::diagnostics::Diagnostic;
 use crate::resolve::{Files, Names, PRELUDE};
@@ -200,7 +199,8 @@ impl<'a> Inspector<'a> {
         let names = self.names();
         let is_record = matches!(names.types.get(ty), Some(Type::Record { .. }));
         let pack = (is_record && names.packed.of(ty).is_some()).then_some("pack");
-        Receiver::of(ty, &names.types)
+        self.checker
+            .receiver(ty)
             .method_names()
             .chain(pack)
             .collect()

@@ -3,11 +3,14 @@
 
 use pasc_vm::types::{Type, TypeId};
 
+use super::alias::has_alias;
+use super::call::Given;
 use super::checker::{Checker, all};
 use super::nested::{Collected, Loops};
 use super::pattern::{Part, Taken, lets};
 use super::sketch::Form;
 use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -53,10 +56,10 @@ impl Checker<'_> {
         };
         let (clause, body) = self.scoped(|checker| {
             let clause = checker.clauses(clause);
-            (clause, checker.asked_value(asked, body))
+            (clause, checker.asked_value(asked, body, hint))
         });
         match (asked, Loops::of(clause?)) {
-            (_, Loops::One(clause)) => Some(quantified(asked, body?, clause, span)),
+            (_, Loops::One(clause)) => self.quantified_once(asked, body?, clause, span),
             (Asked::Sum, Loops::Nested(clauses)) => {
                 self.collect(clauses, Collected::Sum(body?), span)
             }
@@ -104,14 +107,32 @@ impl Checker<'_> {
                 parts: Vec::new(),
                 condition: None,
             };
-            Some(quantified(asked, body, clause, span))
+            checker.quantified_once(asked, body, clause, span)
         })
     }
 
-    fn asked_value(&mut self, asked: Asked, body: &ast::Expr) -> Option<Expr> {
+    fn quantified_once(
+        &mut self,
+        asked: Asked,
+        body: Expr,
+        clause: Clause,
+        span: Span,
+    ) -> Option<Expr> {
+        if self.is_decimal(body.ty) {
+            return self.collect(vec![clause], Collected::Sum(body), span);
+        }
+        Some(quantified(asked, body, clause, span))
+    }
+
+    fn asked_value(
+        &mut self,
+        asked: Asked,
+        body: &ast::Expr,
+        hint: Option<TypeId>,
+    ) -> Option<Expr> {
         match asked {
             Asked::Sum => {
-                let body = self.expr(body, None)?;
+                let body = self.expr(body, hint.filter(|ty| self.has_fractions(*ty)))?;
                 self.fits_asked(asked, body)
             }
             Asked::All | Asked::Any => self.expr_of(body, self.names.basic.bool),
@@ -123,8 +144,8 @@ impl Checker<'_> {
         let basic = self.names.basic;
         let (fits, expected) = match asked {
             Asked::Sum => (
-                [basic.int, basic.float, basic.duration].contains(&value.ty),
-                "`int`, `float` or `duration`",
+                self.is_number(value.ty) || value.ty == basic.duration,
+                "a number or a `duration`",
             ),
             Asked::All | Asked::Any => (value.ty == basic.bool, "`bool`"),
         };
@@ -146,7 +167,9 @@ impl Checker<'_> {
         let mut window = Window::default();
         let source = match &clause.source {
             ast::Source::Values(values) => {
-                let values = self.loop_source(values, &mut window);
+                let values = self
+                    .loop_source(values, &mut window)
+                    .and_then(|values| self.iterable(values));
                 values.map(|values| Source::Values(values.into()))
             }
             ast::Source::Range(from, to) => {
@@ -184,8 +207,17 @@ impl Checker<'_> {
         })
     }
 
+    /// A loop over bytes goes over the list of their numbers.
+    fn iterable(&mut self, values: Expr) -> Option<Expr> {
+        if values.ty != self.names.basic.bytes {
+            return Some(values);
+        }
+        let span = values.span;
+        self.library_value(PRELUDE, "bytes_to_list", vec![Given::Value(values)], span)
+    }
+
     /// Declares a variable of a loop, or those for the parts of its value.
-    fn loop_variable(
+    pub(super) fn loop_variable(
         &mut self,
         pattern: &ast::Pattern,
         ty: Option<TypeId>,
@@ -196,7 +228,13 @@ impl Checker<'_> {
             let text = name.clone();
             return self.declare(&ast::Name { text, span }, ty, false);
         }
-        let Some(ty) = ty else {
+        let Some(ty) = ty.and_then(|ty| {
+            if has_alias(pattern) {
+                self.misplaced_var(span)
+            } else {
+                Some(ty)
+            }
+        }) else {
             self.declare_names(pattern);
             return None;
         };
@@ -238,6 +276,10 @@ impl Checker<'_> {
                         Diagnostic::new(&codes::NOT_A_COLLECTION, values.span, message);
                     if values.ty == int {
                         diagnostic = diagnostic.hint("to count, loop over a range: `0..n`");
+                    } else if values.ty == self.names.basic.text {
+                        diagnostic = diagnostic.hint(
+                            "loop over `text.chars(t)` of `std.text`, or over `t.to_bytes()`",
+                        );
                     }
                     return self.reject(diagnostic);
                 }

@@ -1,10 +1,13 @@
-//! The list methods that take a function of an element: `sorted` and `find`. Both become loops.
+//! The methods that take a function of an element, such as `sorted`, `find` and `map`. The function's body becomes part of the caller.
 
 use pasc_vm::types::{Type, TypeId};
 
+use super::call::Given;
 use super::checker::Checker;
 use super::order::jumps;
+use super::pattern::lets;
 use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -21,6 +24,171 @@ impl Checker<'_> {
             );
         }
         has
+    }
+
+    /// The parameter and the body of a method's only argument.
+    pub(super) fn lambda<'e>(
+        &mut self,
+        name: &ast::Name,
+        arguments: &'e [ast::Expr],
+    ) -> Option<(&'e ast::Name, &'e ast::Expr)> {
+        if let [
+            ast::Expr {
+                kind: ast::ExprKind::Lambda(parameter, body),
+                ..
+            },
+        ] = arguments
+        {
+            return Some((parameter, body));
+        }
+        let message = format!("`{}` takes a function of an element", name.text);
+        let hint = format!("write `xs.{}(x => …)`", name.text);
+        self.reject(Diagnostic::new(&codes::WRONG_COUNT, name.span, message).hint(hint))
+    }
+
+    pub(super) fn lambda_parameter(&mut self, name: &ast::Name, ty: TypeId) -> Option<LocalId> {
+        if name.text == "_" {
+            self.declare_hidden("element", ty, name.span)
+        } else {
+            self.declare(name, Some(ty), false)
+        }
+    }
+
+    /// `map`, `filter`, `any` and `all` of a list. `retain` asks for the same list as `filter`, and `min` and `max` for that of `map`.
+    pub(super) fn list_lambda(
+        &mut self,
+        list: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        hint: Option<TypeId>,
+        span: Span,
+    ) -> Option<Expr> {
+        let (parameter, body) = self.lambda(name, arguments)?;
+        let (ty, element) = (list.ty, self.hinted_element(Some(list.ty))?);
+        let bool = self.names.basic.bool;
+        let is_mapping = ["map", "min", "max"].contains(&name.text.as_str());
+        let expected = if is_mapping {
+            self.hinted_element(hint)
+        } else {
+            Some(bool)
+        };
+        let (item, body) = self.scoped(|checker| {
+            Some((
+                checker.lambda_parameter(parameter, element)?,
+                checker.expr_expecting(body, expected)?,
+            ))
+        })?;
+        let mut clause = Clause::over(Source::Values(list.into()));
+        clause.value = Some(item);
+        Some(match name.text.as_str() {
+            _ if is_mapping => {
+                let ty = self.names.intern(Type::List { element: body.ty }, span)?;
+                Expr::new(
+                    ExprKind::ListComprehension {
+                        item: body.into(),
+                        clause,
+                    },
+                    ty,
+                    span,
+                )
+            }
+            asked @ ("any" | "all") => Expr::new(
+                ExprKind::Quantifier {
+                    all: asked == "all",
+                    body: body.into(),
+                    clause,
+                },
+                bool,
+                span,
+            ),
+            _ => {
+                clause.condition = Some(body.into());
+                let item = Expr::local(item, element, span).into();
+                Expr::new(ExprKind::ListComprehension { item, clause }, ty, span)
+            }
+        })
+    }
+
+    /// `xs.min(by x => key)` and `xs.max(by x => key)`
+    pub(super) fn extreme_by(
+        &mut self,
+        list: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        self.bound(list, |checker, local, ty, _| {
+            let list = Expr::local(local, ty, span);
+            let keys = checker.list_lambda(list.clone(), name, arguments, None, span)?;
+            let key = checker.hinted_element(Some(keys.ty))?;
+            checker.has_order(key, span).then_some(())?;
+            checker.library_value(
+                PRELUDE,
+                &format!("list_{}_by", name.text),
+                vec![Given::Value(list), Given::Value(keys)],
+                span,
+            )
+        })
+    }
+
+    /// Whether the option in a variable has a value, and that value.
+    fn option_parts(&self, local: LocalId, ty: TypeId, span: Span) -> Option<(Expr, Expr)> {
+        let part = |index, part_ty| {
+            Expr::new(
+                ExprKind::Field(Expr::local(local, ty, span).into(), index),
+                part_ty,
+                span,
+            )
+        };
+        Some((
+            part(0, self.names.basic.bool),
+            part(1, self.option_value(ty)?),
+        ))
+    }
+
+    /// `option.map(x => value)`
+    pub(super) fn map_option(
+        &mut self,
+        option: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        hint: Option<TypeId>,
+        span: Span,
+    ) -> Option<Expr> {
+        let (parameter, body) = self.lambda(name, arguments)?;
+        self.bound(option, |checker, local, ty, _| {
+            let (is_some, content) = checker.option_parts(local, ty, span)?;
+            let item = checker.lambda_parameter(parameter, content.ty)?;
+            let value =
+                checker.expr_expecting(body, hint.and_then(|ty| checker.option_value(ty)))?;
+            let ty = checker.option_of(value.ty, span)?;
+            let mapped = Block::with_value(
+                lets(vec![(item, content)]).collect(),
+                checker.option(Some(value), ty, span),
+            );
+            let otherwise = Block::with_value(Vec::new(), checker.option(None, ty, span));
+            Some(Expr::new(
+                ExprKind::If {
+                    arms: vec![Arm::new(is_some, mapped)],
+                    otherwise,
+                },
+                ty,
+                span,
+            ))
+        })
+    }
+
+    /// `option.unwrap()`
+    pub(super) fn unwrap(&mut self, option: Expr, span: Span) -> Option<Expr> {
+        self.bound(option, |checker, local, ty, _| {
+            let (is_some, content) = checker.option_parts(local, ty, span)?;
+            let kind = checker.unless(
+                is_some,
+                Some(checker.text_literal("the option is `none`", span)),
+                span,
+            );
+            Some(content.after(vec![Statement { kind, span }], span))
+        })
     }
 
     /// `xs.sorted()` and `xs.sorted(by x => key)`
@@ -50,7 +218,7 @@ impl Checker<'_> {
                 let message = format!("`{}` takes no arguments, or a key to sort by", name.text);
                 return self.reject(
                     Diagnostic::new(&codes::WRONG_COUNT, name.span, message)
-                        .hint("write `xs.sorted(by x => x.key)`"),
+                        .hint(format!("write `xs.{}(by x => x.key)`", name.text)),
                 );
             }
         };
@@ -60,7 +228,7 @@ impl Checker<'_> {
             let whole = |kind, ty| Expr::new(kind, ty, span);
             let (index, item, key) = checker.scoped(|checker| {
                 let index = checker.declare_hidden("index", int, span)?;
-                let item = checker.declare(parameter, Some(element), false)?;
+                let item = checker.lambda_parameter(parameter, element)?;
                 let key = checker.expr(key, None)?;
                 Some((index, item, key))
             })?;
@@ -130,7 +298,7 @@ impl Checker<'_> {
             let result = checker.declare_hidden("found", option, span)?;
             checker.scope.locals[result.0].changeable = true;
             let (item, condition) = checker.scoped(|checker| {
-                let item = checker.declare(parameter, Some(element), false)?;
+                let item = checker.lambda_parameter(parameter, element)?;
                 let condition = checker.expr_of(condition, bool)?;
                 Some((item, condition))
             })?;

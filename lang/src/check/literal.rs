@@ -6,7 +6,7 @@ use pasc_vm::types::{Field, Type, TypeId};
 use super::checker::Checker;
 use super::pattern::{Part, lets};
 use crate::diagnostics::{Diagnostic, codes, phrases};
-use crate::resolve::MessageName;
+use crate::resolve::{MessageName, unqualified};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -21,7 +21,7 @@ impl<'a> Checker<'a> {
     ) -> Option<Expr> {
         let parameters = &declared.type_parameters;
         let hinted = hint.map(|ty| (ty, self.names.arguments_of(ty).to_vec()));
-        let name = format!("{}<", declared.name.text);
+        let name = format!("{}<", unqualified(&declared.name.text));
         let fits = |ty: TypeId| self.type_name(ty).starts_with(&name);
         let types = match hinted {
             Some((ty, types)) if types.len() == parameters.len() && fits(ty) => types,
@@ -73,6 +73,14 @@ impl<'a> Checker<'a> {
             self.find_errors(literal.fields.iter().map(|field| &field.1));
             return None;
         };
+        if !matches!(self.types().get(record), Some(Type::Record { .. })) {
+            let message = format!("`{}` is not a record", literal.name.text);
+            return self.reject(Diagnostic::new(
+                &codes::UNKNOWN_RECORD,
+                literal.name.span,
+                message,
+            ));
+        }
         self.record_of(literal, record)
     }
 
@@ -85,7 +93,7 @@ impl<'a> Checker<'a> {
     }
 
     pub(super) fn unknown_record(&mut self, name: &ast::Name) {
-        let hint = self.names.near(&name.text, self.names.record_names());
+        let hint = self.names.missing_type_hint(&name.text, &[]);
         let message = format!("there is no record `{}`", name.text);
         self.report(Diagnostic::new(&codes::UNKNOWN_RECORD, name.span, message).maybe_hint(hint));
     }
@@ -296,6 +304,7 @@ impl<'a> Checker<'a> {
             );
         };
         let ty = self.map_of(key, value, hint, span)?;
+        self.warn_of_repeated_keys(&typed);
         Some(Expr::new(ExprKind::Map(typed), ty, span))
     }
 

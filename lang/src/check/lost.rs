@@ -41,7 +41,7 @@ fn words(code: &str) -> impl Iterator<Item = &str> {
 }
 
 /// Whether two paths from one variable may share a part. Elements can move, so all keys count as the same.
-fn overlap(ours: &[Step], theirs: &[Step]) -> bool {
+pub(super) fn overlap(ours: &[Step], theirs: &[Step]) -> bool {
     let mut steps = ours.iter().zip(theirs);
     steps.all(|steps| matches!(steps, (Step::Key(_), Step::Key(_))) || steps.0 == steps.1)
 }

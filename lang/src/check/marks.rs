@@ -37,6 +37,7 @@ impl Checker<'_> {
     pub(super) fn marks(&mut self, mailboxes: BTreeMap<String, u64>) -> Marks {
         let mut marks = Marks {
             mailboxes,
+            quotes_decimals: self.names.uses_library("decimal_text"),
             ..Marks::default()
         };
         for (_, item) in self.names.items() {

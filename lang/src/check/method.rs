@@ -7,14 +7,18 @@ use super::call::Given;
 use super::checker::Checker;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, codes, phrases};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
     pub(super) fn receiver(&self, ty: TypeId) -> Receiver {
-        Receiver::of(ty, self.types())
+        if self.is_decimal(ty) {
+            Receiver::Decimal
+        } else {
+            Receiver::of(ty, self.types())
+        }
     }
 
     fn unknown_in_module(&mut self, prefix: &str, module: &str, name: &ast::Name) {
@@ -93,6 +97,7 @@ impl Checker<'_> {
             Some(Method::Call(native)) => {
                 return self.native_method(native, base, name, arguments, span);
             }
+            Some(Method::OfDecimal) => return self.decimal_method(base, name, arguments, span),
             Some(Method::Unpack(native)) => {
                 let [] = self.arguments(name, arguments)?;
                 return self.on_range(base, span, |checker, range| {
@@ -132,6 +137,17 @@ impl Checker<'_> {
             }
             ("find", Receiver::List(element)) => {
                 return self.find_item(base, element, arguments, name, span);
+            }
+            ("map" | "filter" | "any" | "all", Receiver::List(_)) => {
+                return self.list_lambda(base, name, arguments, hint, span);
+            }
+            ("min" | "max", Receiver::List(_)) if !arguments.is_empty() => {
+                return self.extreme_by(base, name, arguments, span);
+            }
+            ("map", Receiver::Option) => return self.map_option(base, name, arguments, hint, span),
+            ("unwrap", _) => {
+                let [] = self.arguments(name, arguments)?;
+                return self.unwrap(base, span);
             }
             ("contains", Receiver::List(element)) => {
                 let [item] = self.arguments(name, arguments)?;
@@ -239,21 +255,21 @@ impl Checker<'_> {
                 let item = self.expr_of(item, element)?;
                 (ExprKind::Insert(place.into(), item.into()), basic.bool)
             }
-            ("pop" | "pop_front", list @ Receiver::List(_)) => {
-                let function = list.prelude_function(&name.text);
+            ("pop" | "pop_front", _) => {
+                let function = self.receiver(place.ty).prelude_function(&name.text);
                 let given = [Given::Place(place)].into_iter();
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
                 return self.prelude_value(&function, given, name, None, span);
             }
-            _ => {
-                let message = format!(
-                    "`{}` changes its collection and does not return a value",
-                    name.text
-                );
-                return self.reject(
-                    Diagnostic::new(&codes::NO_VALUE, span, message)
-                        .hint("call it in a separate statement"),
-                );
+            (other, _) => {
+                let message =
+                    format!("`{other}` changes its collection and does not return a value");
+                let hint = if other == "sort" {
+                    "for a sorted copy, use `.sorted()`"
+                } else {
+                    "call it in a separate statement"
+                };
+                return self.reject(Diagnostic::new(&codes::NO_VALUE, span, message).hint(hint));
             }
         };
         self.scope.unstable.push(root);
@@ -302,12 +318,15 @@ impl Checker<'_> {
             "pop",
             "pop_front",
         ];
-        if !known.contains(&name.text.as_str()) {
+        let rearranges = ["retain", "sort"].contains(&name.text.as_str());
+        if !known.contains(&name.text.as_str())
+            && (!rearranges || self.module_function(base, name).is_some())
+        {
             return None;
         }
         // A module without state cannot hide these methods of a variable that has its name.
         if let Some((prefix, module)) = self.module_before(base)
-            && self.names.function(module, &name.text).is_some()
+            && self.module_function(base, name).is_some()
             && (!self.is_value(prefix) || self.names.module(module).is_stateful())
         {
             return None;
@@ -318,6 +337,9 @@ impl Checker<'_> {
         };
         if self.scope.values > 0 {
             self.scope.unstable.push(place.root);
+        }
+        if rearranges {
+            return Some(self.scoped(|checker| checker.rearrange(place, name, arguments, span)));
         }
         Some(self.change(place, name, arguments, span))
     }
@@ -417,7 +439,7 @@ impl Checker<'_> {
             )
         });
         let hint = call.or_else(|| self.names.near(&name.text, known));
-        let message = format!("`{}` has no method `{}`", self.type_name(ty), name.text);
+        let message = phrases::unknown_member(&self.type_name(ty), "method", &name.text);
         self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).maybe_hint(hint))
     }
 

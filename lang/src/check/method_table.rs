@@ -18,6 +18,8 @@ pub(super) enum Method {
     Call(Native),
     /// By a native function that reads a number from a range of bytes.
     Unpack(Native),
+    /// By a function of `std.decimal` that is named in the same way.
+    OfDecimal,
     /// By its own case in `method.rs`.
     Builtin,
     /// By its own case in `method.rs`. It changes the receiver, which must be a place.
@@ -54,6 +56,12 @@ const LIST: Table = &[
     ("max", Prelude),
     ("to_set", Prelude),
     ("join", Builtin),
+    ("retain", Mutating),
+    ("sort", Mutating),
+    ("map", Builtin),
+    ("filter", Builtin),
+    ("any", Builtin),
+    ("all", Builtin),
 ];
 
 const SET: Table = &[
@@ -65,6 +73,7 @@ const SET: Table = &[
     ("remove", Mutating),
     ("clear", Mutating),
     ("extend", Mutating),
+    ("retain", Mutating),
     ("union", Prelude),
     ("intersection", Prelude),
     ("difference", Prelude),
@@ -85,6 +94,8 @@ const MAP: Table = &[
     ("remove", Mutating),
     ("clear", Mutating),
     ("extend", Mutating),
+    ("pop", Mutating),
+    ("retain", Mutating),
     ("keys", Prelude),
     ("values", Prelude),
     ("entries", Prelude),
@@ -120,6 +131,8 @@ const OPTION: Table = &[
     ("is_some", Prelude),
     ("is_none", Prelude),
     ("get_or", Prelude),
+    ("map", Builtin),
+    ("unwrap", Builtin),
 ];
 
 const TEXT: Table = &[
@@ -185,6 +198,7 @@ const INT: Table = &[
     ("shift_right", Call(Native::ShiftRight)),
     ("to_float", Call(Native::IntToFloat)),
     ("bits_to_float", Call(Native::BitsToFloat)),
+    ("to_decimal", OfDecimal),
 ];
 
 const FLOAT: Table = &[
@@ -198,6 +212,27 @@ const FLOAT: Table = &[
     ("ceil", Call(Native::FloatCeil)),
     ("round", Call(Native::FloatRound)),
     ("is_finite", Call(Native::FloatIsFinite)),
+    ("exp", Call(Native::FloatExp)),
+    ("ln", Call(Native::FloatLn)),
+    ("log2", Call(Native::FloatLog2)),
+    ("log10", Call(Native::FloatLog10)),
+    ("pow", Call(Native::FloatPow)),
+    ("sin", Call(Native::FloatSin)),
+    ("cos", Call(Native::FloatCos)),
+    ("tan", Call(Native::FloatTan)),
+    ("asin", Call(Native::FloatAsin)),
+    ("acos", Call(Native::FloatAcos)),
+    ("atan", Call(Native::FloatAtan)),
+    ("atan2", Call(Native::FloatAtan2)),
+    ("to_decimal", OfDecimal),
+];
+
+const DECIMAL: Table = &[
+    ("to_text", Builtin),
+    ("abs", OfDecimal),
+    ("round", OfDecimal),
+    ("to_int", OfDecimal),
+    ("to_float", OfDecimal),
 ];
 
 /// The type of the value that a method is called on.
@@ -213,7 +248,7 @@ pub(super) enum Receiver {
     Bytes,
     Int,
     Float,
-    AddressOrDuration,
+    Decimal,
     Other,
 }
 
@@ -230,7 +265,6 @@ impl Receiver {
             Some(Type::Text) => Receiver::Text,
             Some(Type::Bytes) => Receiver::Bytes,
             Some(Type::Int) => Receiver::Int,
-            Some(Type::Address | Type::Duration) => Receiver::AddressOrDuration,
             _ => Receiver::Other,
         }
     }
@@ -257,8 +291,8 @@ impl Receiver {
             Receiver::Bytes => ("bytes", &[BYTES]),
             Receiver::Int => ("int", &[INT]),
             Receiver::Float => ("float", &[FLOAT]),
-            Receiver::AddressOrDuration => ("", &[&[("to_text", Builtin)]]),
-            Receiver::Other => ("", &[]),
+            Receiver::Decimal => ("decimal", &[DECIMAL]),
+            Receiver::Other => ("", &[&[("to_text", Builtin)]]),
         }
     }
 

@@ -3,9 +3,11 @@
 //! A file uses its own names as they are, and those of another file as `module.name`. The lookups here accept both
 //! forms, so the rest of the checker treats a qualified name like any other.
 
+use pasc_vm::types::TypeId;
+
 use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes, phrases};
-use crate::resolve::{OWN_NAMES, TimerName, VariableName, qualified};
+use crate::resolve::{OWN_NAMES, TimerName, VariableName, qualified, unqualified};
 use crate::syntax::ast;
 
 impl<'a> Checker<'a> {
@@ -87,7 +89,33 @@ impl<'a> Checker<'a> {
         // The variables of the standard library are also there without a prefix, so they give way to a field.
         let gives_way = self.names.module(module).is_library && self.is_value(prefix);
         let is_variable = self.variable_named(&member).is_some() && !gives_way;
-        (is_variable || self.constant_named(&member).is_some()).then_some(member)
+        let has_field = |ty| {
+            self.types()
+                .fields(ty)
+                .iter()
+                .any(|field| field.name == name.text)
+        };
+        let is_constant = self.constant_named(&member).is_some()
+            && !self.own_value_wins(prefix, module, name, has_field);
+        (is_variable || is_constant).then_some(member)
+    }
+
+    /// Whether `prefix.name` means a field or method of a value named `prefix`, although the standard module of that name has it too. So
+    /// what the library gains changes no program. `has_it` says whether a type has that field or method.
+    pub(super) fn own_value_wins(
+        &self,
+        prefix: &str,
+        module: &str,
+        name: &ast::Name,
+        has_it: impl Fn(TypeId) -> bool,
+    ) -> bool {
+        let constant = || self.names.constants[self.constant_named(prefix)?].ty;
+        self.variable_named(prefix)
+            .and_then(|row| row.ty)
+            .or_else(constant)
+            .is_some_and(has_it)
+            && self.names.module(module).is_library
+            && !pasc_stdlib::released::hides_members(module, &name.text)
     }
 
     /// Reports `module.name` if the module has no such value, and the prefix has no other meaning.
@@ -142,11 +170,6 @@ impl<'a> Checker<'a> {
             None => phrases::use_main_file(name),
         }
     }
-}
-
-/// A name without its prefix.
-pub(super) fn unqualified(name: &str) -> &str {
-    name.split_once('.').map_or(name, |(_, name)| name)
 }
 
 /// The hint for a module that stands where a value is needed.

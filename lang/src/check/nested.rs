@@ -5,6 +5,7 @@ use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
 use crate::source::Span;
+use crate::syntax::ast::BinaryOperator;
 use crate::typed::*;
 
 pub(super) enum Loops {
@@ -42,7 +43,18 @@ impl Checker<'_> {
         let result = self.scoped(|checker| checker.declare_hidden("result", ty, span))?;
         self.scope.locals[result.0].changeable = true;
         let statement = |kind| Statement { kind, span };
-        let add = statement(collected.add_to(result, ty, basic, span));
+        let place = Place {
+            root: Root::Local(result),
+            path: Vec::new(),
+            ty,
+            span,
+        };
+        let add = statement(match collected {
+            Collected::Sum(value) if self.is_decimal(ty) => {
+                self.decimal_update(place, BinaryOperator::Add, value, span)?
+            }
+            collected => collected.add_to(place, basic),
+        });
         // A `for` statement would catch a `break` or `continue` that is meant for a loop around it, so these are loops of `any`.
         let mut loops = Expr::new(ExprKind::Bool(false), basic.bool, span).after(vec![add], span);
         for clause in clauses.into_iter().rev() {
@@ -59,13 +71,8 @@ impl Checker<'_> {
 }
 
 impl Collected {
-    fn add_to(self, result: LocalId, ty: TypeId, basic: Basic, span: Span) -> StatementKind {
-        let mut place = Place {
-            root: Root::Local(result),
-            path: Vec::new(),
-            ty,
-            span,
-        };
+    fn add_to(self, mut place: Place, basic: Basic) -> StatementKind {
+        let (ty, span) = (place.ty, place.span);
         match self {
             Collected::Sum(value) => {
                 let operator = match ty == basic.float {

@@ -14,9 +14,11 @@ impl Checker<'_> {
         &mut self,
         operator: UnaryOperator,
         operand: &ast::Expr,
+        hint: Option<TypeId>,
         span: Span,
     ) -> Option<Expr> {
         let basic = self.names.basic;
+        let hint = hint.filter(|ty| self.has_fractions(*ty));
         match operator {
             UnaryOperator::Not => {
                 let operand = self.expr_of(operand, basic.bool)?;
@@ -25,7 +27,7 @@ impl Checker<'_> {
             UnaryOperator::Negate => {
                 // The least `int` has no positive counterpart.
                 let literal = match operand.kind {
-                    ast::ExprKind::Int(value) => Some((value, basic.int)),
+                    ast::ExprKind::Int(value) if hint.is_none() => Some((value, basic.int)),
                     ast::ExprKind::Duration(micros) => Some((micros, basic.duration)),
                     _ => None,
                 };
@@ -33,8 +35,11 @@ impl Checker<'_> {
                     let kind = ExprKind::Int((value as i64).wrapping_neg());
                     return Some(Expr::new(kind, ty, span));
                 }
-                let operand = self.expr(operand, None)?;
+                let operand = self.expr(operand, hint)?;
                 let ty = operand.ty;
+                if self.is_decimal(ty) {
+                    return self.negated_decimal(operand, span);
+                }
                 if let ExprKind::Float(number) = operand.kind {
                     return Some(Expr::new(ExprKind::Float(-number), ty, span));
                 }
@@ -145,24 +150,18 @@ impl Checker<'_> {
         let basic = self.names.basic;
         let scales = matches!(operator, Op::Mul | Op::Div);
         let (left, right, ty) = if scales {
-            // Durations meet numbers here: what is wanted says nothing about the sides.
-            let (left, right) = (self.expr(left, None), self.expr(right, None));
-            let (left, right) = (left?, right?);
+            let (left, right) = self.factors(left, right, hint)?;
             let ty = match (operator, left.ty, right.ty) {
                 (Op::Mul, a, b) if (a, b) == (basic.int, basic.duration) => b,
                 (_, a, b) if (a, b) == (basic.duration, basic.int) => a,
                 (Op::Div, a, b) if (a, b) == (basic.duration, basic.duration) => basic.int,
+                (_, a, b) if self.is_decimal(a) && (a == b || b == basic.int) => a,
+                (_, a, b) if a == basic.int && self.is_decimal(b) => b,
                 (_, a, b) if a == b => {
                     self.arithmetic(operator, a, span)?;
                     a
                 }
-                (_, expected, found) => {
-                    let hint = self
-                        .conversion(expected, found)
-                        .filter(|_| [expected, found].contains(&basic.float));
-                    return self
-                        .reject(self.mismatch(expected, found, right.span).maybe_hint(hint));
-                }
+                _ => return self.unlike_operands(&left, &right),
             };
             (left, right, ty)
         } else {
@@ -170,6 +169,9 @@ impl Checker<'_> {
             let ty = left.ty;
             (left, right, ty)
         };
+        if self.is_decimal(ty) {
+            return self.decimal_operation(operator, left, right, span);
+        }
         let operator = match operator {
             Op::Mul if ty != basic.float => Arithmetic::Mul,
             Op::Div if ty != basic.float => Arithmetic::Div,
@@ -177,6 +179,52 @@ impl Checker<'_> {
         };
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
         Some(Expr::new(kind, ty, span))
+    }
+
+    /// The operands of `*` or `/`. Their types may differ, so only one that is made of number literals takes the type of the other.
+    fn factors(
+        &mut self,
+        left: &ast::Expr,
+        right: &ast::Expr,
+        hint: Option<TypeId>,
+    ) -> Option<(Expr, Expr)> {
+        let (is_left_open, is_right_open) = (self.is_open_number(left), self.is_open_number(right));
+        if is_left_open && is_right_open {
+            return self.operands(left, right, hint.filter(|ty| self.has_fractions(*ty)));
+        }
+        let (first, second) = if is_left_open {
+            (right, left)
+        } else {
+            (left, right)
+        };
+        let first = self.expr(first, None);
+        let ty = first
+            .as_ref()
+            .map(|first| first.ty)
+            .filter(|ty| self.has_fractions(*ty));
+        let second = self.expr(second, ty.filter(|_| is_left_open || is_right_open));
+        if is_left_open {
+            second.zip(first)
+        } else {
+            first.zip(second)
+        }
+    }
+
+    /// Reports operands whose types do not go together. Of two numbers, it blames the one that can be converted without loss.
+    fn unlike_operands<T>(&mut self, left: &Expr, right: &Expr) -> Option<T> {
+        let basic = self.names.basic;
+        let is_left_wrong =
+            self.has_fractions(right.ty) && [basic.int, basic.float].contains(&left.ty);
+        let (wrong, expected) = if is_left_wrong {
+            (left, right.ty)
+        } else {
+            (right, left.ty)
+        };
+        if expected == basic.duration && wrong.ty == basic.float {
+            let hint = "a duration can be multiplied and divided by an `int`, as in `d * 3 / 2`";
+            return self.reject(self.mismatch(basic.int, wrong.ty, wrong.span).hint(hint));
+        }
+        self.same_type(expected, wrong.ty, wrong.span).and(None)
     }
 
     /// Two operands of one type. A literal whose type depends on its context takes
@@ -196,7 +244,11 @@ impl Checker<'_> {
     fn flexible_operands(&mut self, left: &ast::Expr, right: &ast::Expr) -> Option<(Expr, Expr)> {
         let other = self.sketch(right);
         let has_failed = other.has_failed();
+        if self.is_open_number(left) && !self.may_be_number(&other) {
+            return self.operands_like_left(left, right, None);
+        }
         match self.type_with(left, other) {
+            Some(ty) if self.is_number(ty) => self.operands_like_left(left, right, Some(ty)),
             Some(ty) => Some((self.expr_of(left, ty)?, self.expr_of(right, ty)?)),
             None if has_failed => self.expr(right, None).and(None),
             None => self.operands_like_left(left, right, None),
@@ -215,8 +267,17 @@ impl Checker<'_> {
             self.expr(right, None);
             return None;
         };
-        let right = self.expr_of(right, left.ty)?;
-        Some((left, right))
+        let checked = self.expr(right, Some(left.ty))?;
+        if checked.ty != left.ty {
+            return self.unlike_operands(
+                &left,
+                &Expr {
+                    span: right.span,
+                    ..checked
+                },
+            );
+        }
+        Some((left, checked))
     }
 
     fn comparison(
@@ -293,15 +354,14 @@ impl Checker<'_> {
             let hint = match self.types().get(ty) {
                 Some(Type::Duration) => "a duration can be multiplied and divided by an `int`",
                 Some(Type::Set { .. } | Type::OrderedSet { .. }) => {
-                    "add elements to a set with `.insert(x)`"
-                }
-                Some(Type::Record { name, .. }) if name == "Decimal" => {
-                    "use `decimal.add`, `sub`, `mul` or `div`"
+                    "add an element with `.insert(x)`, or join two sets with `a.union(b)`"
                 }
                 Some(Type::Record { name, .. }) if name == "Date" => {
                     "use `date.add_days`, `add_months` or `days_between`"
                 }
-                _ => "arithmetic works on `int` and `float`; `+` also joins text, bytes and lists",
+                _ => {
+                    "arithmetic works on numbers and durations; `+` also joins text, bytes and lists"
+                }
             };
             self.bad_operand(operator, ty, span, hint);
         }

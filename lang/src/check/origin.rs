@@ -140,6 +140,11 @@ pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variab
     variables.into_values().collect()
 }
 
+/// What a variable starts as a copy of.
+pub(super) fn origin_of(checker: &Checker<'_>, body: &Builder<'_>, local: LocalId) -> Origin {
+    Tracer { checker, body }.origin_of_local(local, MAX_STEPS)
+}
+
 struct Tracer<'t> {
     checker: &'t Checker<'t>,
     body: &'t Builder<'t>,

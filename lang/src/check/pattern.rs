@@ -9,6 +9,7 @@ use super::shape::{Search, Shape};
 use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, codes, lacks, phrases};
 use crate::source::Span;
 use crate::syntax::ast::{self, PatternKind};
+use crate::typed::constant::evaluate;
 use crate::typed::*;
 
 /// A part of the value in a local variable.
@@ -107,7 +108,7 @@ pub(super) fn is_flat(pattern: &ast::Pattern) -> bool {
         PatternKind::Name(name) => name == "_" || name == "none",
         PatternKind::Call(_, parts) | PatternKind::Variant(_, _, parts) => parts.iter().all(blank),
         PatternKind::Var(_) | PatternKind::Tuple(_) => false,
-        PatternKind::Record(..) | PatternKind::Literal(_) => false,
+        PatternKind::Record(..) | PatternKind::Literal(_) | PatternKind::Range(..) => false,
     }
 }
 
@@ -243,7 +244,66 @@ impl Checker<'_> {
                 self.fields_pattern(fields, part, changeable, taken)
             }
             PatternKind::Literal(literal) => self.literal_pattern(literal, part, taken),
+            PatternKind::Range(from, to, is_inclusive) => {
+                let upper = if *is_inclusive {
+                    Comparison::LessEqual
+                } else {
+                    Comparison::Less
+                };
+                self.range_pattern(
+                    [(from, Comparison::GreaterEqual), (to, upper)],
+                    part,
+                    taken,
+                    span,
+                )
+            }
         }
+    }
+
+    /// A range, with the comparison for each of its bounds.
+    fn range_pattern(
+        &mut self,
+        bounds: [(&Option<Box<ast::Expr>>, Comparison); 2],
+        part: &Part,
+        taken: &mut Taken,
+        span: Span,
+    ) -> Option<Shape> {
+        let (ty, basic) = (part.ty(), self.names.basic);
+        if !self.is_number(ty) && ![basic.duration, basic.text].contains(&ty) {
+            let message = format!(
+                "a range matches numbers, durations and text, but the value is `{}`",
+                self.type_name(ty)
+            );
+            return self.reject(Diagnostic::new(&codes::BAD_PATTERN, span, message));
+        }
+        let mut limits = Vec::new();
+        for (bound, comparison) in bounds {
+            let Some(bound) = bound else { continue };
+            let value = self.expr_of(bound, ty)?;
+            let Ok(limit) = evaluate(&value, self.types()) else {
+                let hint = "compare it in a condition: `x if x < …`";
+                return self.reject(
+                    Diagnostic::new(
+                        &codes::BAD_PATTERN,
+                        bound.span,
+                        "the bound of a range must be a constant",
+                    )
+                    .hint(hint),
+                );
+            };
+            limits.push((limit, comparison));
+            let kind = ExprKind::Compare(comparison, part.expr(ty, span).into(), value.into());
+            taken.tests.push(Expr::new(kind, basic.bool, span));
+        }
+        if let [(from, _), (to, upper)] = &limits[..]
+            && (from > to || from == to && *upper == Comparison::Less)
+        {
+            let hint = "`a..b` excludes `b`, and `a..=b` includes it";
+            return self.reject(
+                Diagnostic::new(&codes::BAD_PATTERN, span, "this range is empty").hint(hint),
+            );
+        }
+        Some(Shape::Literal(format!("{limits:?}")))
     }
 
     /// A literal, or the name of a constant.
@@ -473,7 +533,7 @@ impl Checker<'_> {
             PatternKind::Var(name) => {
                 self.declare(name, None, true);
             }
-            PatternKind::Name(_) | PatternKind::Literal(_) => {}
+            PatternKind::Name(_) | PatternKind::Literal(_) | PatternKind::Range(..) => {}
             PatternKind::Call(_, parts)
             | PatternKind::Variant(_, _, parts)
             | PatternKind::Tuple(parts) => {
@@ -483,6 +543,13 @@ impl Checker<'_> {
                 fields.iter().for_each(|field| self.declare_names(&field.1));
             }
         }
+    }
+
+    /// The same for a pattern whose check has stopped halfway.
+    pub(super) fn declare_missing_names(&mut self, pattern: &ast::Pattern) {
+        let reported = self.names.diagnostics.len();
+        self.declare_names(pattern);
+        self.names.diagnostics.truncate(reported);
     }
 
     /// A value of the type that has none of the shapes, as a pattern.

@@ -128,12 +128,31 @@ impl Checker<'_> {
 
     /// What keeps the value that it got where it was declared.
     fn unchangeable<T>(&mut self, message: String, declared: Span, span: Span) -> Option<T> {
+        let line = self.source.text[..declared.start as usize]
+            .rsplit(['\n', '{', ';'])
+            .next()
+            .unwrap_or("")
+            .trim();
+        let name = self.source.slice(declared);
+        let rest = self.source.text[declared.end as usize..]
+            .split(['\n', '{'])
+            .next()
+            .unwrap_or("");
+        let is_last_name = (line == "for" || line.starts_with("for ") && line.ends_with(','))
+            && rest.starts_with(" in ");
+        let is_element = is_last_name && !rest.contains("..");
+        let hint = match line {
+            "let" => "declare it with `var` instead of `let`".to_owned(),
+            _ if is_element => format!(
+                "to change the elements of a list or the values of a map, write `var {name}` in the loop's header"
+            ),
+            _ => "copy the value into a variable declared with `var`, and change that variable"
+                .to_owned(),
+        };
         self.reject(
             Diagnostic::new(&codes::NOT_CHANGEABLE, span, message)
                 .label(declared, "declared here")
-                .hint(
-                    "copy the value into a variable declared with `var`, and change that variable",
-                ),
+                .hint(hint),
         )
     }
 
@@ -158,6 +177,15 @@ impl Checker<'_> {
             });
         }
         let place = self.place(subject, Change::Assignment)?;
+        self.fixed_place(place, before)
+    }
+
+    /// A place that can be read and changed several times, because its keys are computed `before`.
+    pub(super) fn fixed_place(
+        &mut self,
+        place: Place,
+        before: &mut Vec<(LocalId, Expr)>,
+    ) -> Option<Alias> {
         match place.root {
             Root::Local(local) => self.scope.locals[local.0].used = true,
             Root::State(_) => self.scope.effects.reads = true,
@@ -206,7 +234,7 @@ impl Checker<'_> {
 }
 
 /// Whether the expression is written like a variable or a part of one.
-fn is_variable(expr: &ast::Expr) -> bool {
+pub(super) fn is_variable(expr: &ast::Expr) -> bool {
     match &expr.kind {
         ast::ExprKind::Name(_) => true,
         ast::ExprKind::Field(base, _) | ast::ExprKind::Index(base, _) => is_variable(base),

@@ -86,6 +86,16 @@ impl Checker<'_> {
         (!needs_literal).then(|| Expr::new(ExprKind::Prebuilt(id, None), ty, span))
     }
 
+    pub(super) fn prebuilt_value(&self, id: ParamId) -> Option<&Value> {
+        Some(
+            &self
+                .prebuilt
+                .constants
+                .get(id.0.checked_sub(self.names.params.len())?)?
+                .1,
+        )
+    }
+
     /// Gives a constant its field, if there is room.
     fn prebuild(&mut self, field: Field, value: Value, words: usize) -> Option<ParamId> {
         let record = self.record_with_constants(Some(&field));

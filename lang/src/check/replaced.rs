@@ -90,7 +90,7 @@ impl MatchedPart {
 }
 
 /// The changes that an event can make.
-fn changes(event: &Event, summaries: &Summaries) -> Vec<Change> {
+pub(super) fn changes(event: &Event, summaries: &Summaries) -> Vec<Change> {
     match event {
         Event::Change(kind, target) => {
             vec![(target.path.clone(), *kind)]
@@ -146,7 +146,7 @@ impl Checker<'_> {
     }
 
     /// Leaves out the state variables that are not `matched`. This ends, because no path is longer than its type is deep.
-    fn summaries(&self, bodies: &[BodyFlow], matched: &BTreeSet<Root>) -> Summaries {
+    pub(super) fn summaries(&self, bodies: &[BodyFlow], matched: &BTreeSet<Root>) -> Summaries {
         let mut summaries = Summaries::new();
         let mut grew = true;
         while std::mem::take(&mut grew) {

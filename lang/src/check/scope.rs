@@ -120,6 +120,10 @@ pub(super) struct Scope {
     pub(super) loops: usize,
     /// The attempts that surround the statement, with where they put their value if they have one.
     pub(super) attempts: Vec<Option<Outcome>>,
+    /// Whether the `else` of the innermost attempt asks why it has failed.
+    pub(super) explains_failure: bool,
+    /// The operations that always fail, each with what it does.
+    pub(super) failing: BTreeMap<Span, String>,
     /// How many `if` with a value surround the statement, which is then a part of an
     /// expression.
     pub(super) values: usize,
@@ -155,6 +159,8 @@ impl Scope {
             visible: Vec::new(),
             loops: 0,
             attempts: Vec::new(),
+            explains_failure: false,
+            failing: BTreeMap::new(),
             values: 0,
             unstable: Vec::new(),
             effects: Effects::default(),

@@ -18,6 +18,10 @@ pub(super) enum Sketch {
     Conflict,
     /// A text, or an address.
     Text,
+    /// A literal such as `2`: an `int`, a `float` or a `Decimal`.
+    Number,
+    /// A literal such as `0.5`: a `float` or a `Decimal`.
+    Fraction,
     Known(TypeId),
     Made(Form, Vec<Sketch>),
 }
@@ -69,7 +73,9 @@ impl Sketch {
         match (self, other) {
             (Conflict, _) | (_, Conflict) => Conflict,
             (known @ Known(_), _) | (_, known @ Known(_)) => known,
-            (Unknown, other) | (Failed, other @ (Text | Made(..))) => other,
+            (Unknown, other)
+            | (Failed, other @ (Text | Number | Fraction | Made(..)))
+            | (Number, other @ Fraction) => other,
             (Made(Form::Braces, _), other @ Made(Form::Set | Form::Map, _)) => other,
             (Made(form, ours), Made(other, theirs))
                 if form == other && ours.len() == theirs.len() =>
@@ -104,6 +110,12 @@ impl Checker<'_> {
         };
         let fits = match (&first, self.types().get(ty)) {
             (Sketch::Text, ty) => matches!(ty, Some(Type::Text | Type::Address)),
+            (Sketch::Number, _) if !self.is_number(ty) => {
+                return Sketch::Known(self.names.basic.int);
+            }
+            (Sketch::Fraction, _) if !self.has_fractions(ty) => {
+                return Sketch::Known(self.names.basic.float);
+            }
             (Sketch::Made(..), Some(Type::List { .. })) => true,
             (Sketch::Made(..), Some(found)) => {
                 found.entries().is_some() || !self.types().fields(ty).is_empty()
@@ -117,11 +129,20 @@ impl Checker<'_> {
         }
     }
 
-    /// The type that a sketch has if nothing more becomes known: texts are no addresses, and nothing is ordered.
+    pub(super) fn may_be_number(&self, sketch: &Sketch) -> bool {
+        match sketch {
+            Sketch::Known(ty) => self.is_number(*ty),
+            other => matches!(other, Sketch::Number | Sketch::Fraction),
+        }
+    }
+
+    /// The type that a sketch has if nothing more becomes known: texts are no addresses, numbers are `int` or `float`, and nothing is ordered.
     pub(super) fn default_type(&mut self, sketch: &Sketch) -> Option<TypeId> {
         let (form, parts) = match sketch {
             Sketch::Unknown | Sketch::Failed | Sketch::Conflict => return None,
             Sketch::Text => return Some(self.names.basic.text),
+            Sketch::Number => return Some(self.names.basic.int),
+            Sketch::Fraction => return Some(self.names.basic.float),
             Sketch::Known(ty) => return Some(*ty),
             Sketch::Made(form, parts) => (form, parts),
         };

@@ -5,7 +5,6 @@ use pasc_vm::types::Type;
 
 use super::alias::has_alias;
 use super::branch::Asked;
-use super::call::Given;
 use super::checker::Checker;
 use super::dropped::MOVE_THE_MINUS;
 use super::order::jumps;
@@ -13,6 +12,7 @@ use super::pattern::lets;
 use super::place::Change;
 use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -48,10 +48,16 @@ impl Checker<'_> {
             ast::StatementKind::Match(value) => self.match_statement(value, span)?,
             ast::StatementKind::Attempt(value) => self.attempt_statement(value)?,
             ast::StatementKind::Fail(value) => self.fail(value.as_ref(), span, out)?,
+            ast::StatementKind::For { clause, body }
+                if clause.second.iter().chain([&clause.first]).any(has_alias) =>
+            {
+                self.scoped(|checker| checker.changing_loop(clause, body, span))?
+            }
             ast::StatementKind::For { clause, body } => {
                 let (clause, body) =
                     self.scoped(|checker| (checker.clause(clause), checker.loop_body(body)));
                 let (mut clause, body) = (clause?, body?);
+                self.check_removals(&clause, &body);
                 out.extend(self.source_first(&mut clause)?);
                 StatementKind::For { clause, body }
             }
@@ -304,6 +310,14 @@ impl Checker<'_> {
             operator,
             Some(ast::BinaryOperator::Mul | ast::BinaryOperator::Div)
         );
+        if let Some(operator) = operator.filter(|_| self.is_decimal(place.ty)) {
+            let hint = (!scales || self.is_open_number(value)).then_some(place.ty);
+            let value = self.expr(value, hint)?;
+            if !scales || value.ty != basic.int {
+                self.same_type(place.ty, value.ty, value.span)?;
+            }
+            return self.decimal_update(place, operator, value, span);
+        }
         if place.ty == basic.duration && scales {
             let value = self.expr_of(value, basic.int)?;
             let operator = if operator == Some(ast::BinaryOperator::Mul) {
@@ -327,7 +341,8 @@ impl Checker<'_> {
                 let operator = self.arithmetic(operator, place.ty, span)?;
                 let value = value?;
                 if matches!(operator, Arithmetic::JoinLists(_)) && !is_pushed(&place, &value) {
-                    return self.extend(place, value, span);
+                    // What the list already holds stays where it is.
+                    return self.updating_call(PRELUDE, "list_extend", place, value, span);
                 }
                 StatementKind::Update {
                     place,
@@ -336,26 +351,6 @@ impl Checker<'_> {
                 }
             }
         })
-    }
-
-    /// `list += value`: what the list holds already stays where it is.
-    fn extend(&mut self, place: Place, value: Expr, span: Span) -> Option<StatementKind> {
-        let name = ast::Name {
-            text: "extend".to_owned(),
-            span,
-        };
-        let local = match place.root {
-            Root::Local(local) => Some((local, self.scope.locals[local.0].used)),
-            Root::State(_) => None,
-        };
-        let given = vec![Given::Place(place), Given::Value(value)];
-        let called = self.prelude("list_extend", given, &name, None, span)?;
-        // As with other operators: what is only added to is not used.
-        if let Some((local, used)) = local {
-            self.scope.locals[local.0].used = used;
-        }
-        self.forget_places(&called);
-        Some(called.statement())
     }
 
     /// An expression that stands as a statement.
@@ -417,7 +412,7 @@ impl Checker<'_> {
         self.expr(value, None).map(StatementKind::Expr)
     }
 
-    fn loop_body(&mut self, body: &ast::Block) -> Option<Block> {
+    pub(super) fn loop_body(&mut self, body: &ast::Block) -> Option<Block> {
         self.scope.loops += 1;
         let body = self.block(body);
         self.scope.loops -= 1;

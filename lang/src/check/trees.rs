@@ -35,6 +35,11 @@ pub struct Tree {
 }
 
 impl Trees {
+    /// The type of a number literal. An `int` directly after a minus sign has none.
+    pub fn type_of_number(&self, expr: &ast::Expr) -> Option<&Type> {
+        self.types.get(&(expr.span.start, expr.span.end))
+    }
+
     /// The type of a set or map in braces, or of a call such as `sum(xs)`. Panics for other expressions.
     pub fn type_of(&self, expr: &ast::Expr) -> &Type {
         &self.types[&(expr.span.start, expr.span.end)]
@@ -79,6 +84,8 @@ impl Checker<'_> {
             | ExprKind::Map(_)
             | ExprKind::SetComprehension(..)
             | ExprKind::MapComprehension(..)
+            | ExprKind::Int(_)
+            | ExprKind::Float(..)
             | ExprKind::Call(..)
             | ExprKind::Quantifier(..) = expr.kind
             && let Some(ty) = self.names.types.get(ty)

@@ -6,9 +6,8 @@
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
-use super::modules::unqualified;
 use crate::diagnostics::Diagnostic;
-use crate::resolve::{Files, Module, PRELUDE};
+use crate::resolve::{Files, Module, PRELUDE, unqualified};
 use crate::source::Span;
 use crate::syntax::ast;
 

@@ -191,10 +191,12 @@ impl Checker<'_> {
     pub(super) fn constant_value(&mut self, index: usize, span: Span) -> Option<Expr> {
         self.functions.used_constants.insert(index);
         let row = &self.names.constants[index];
-        let ty = row.ty?;
         let declaration = Declaration::Constant(index);
         // This saves cloning a large value at each use.
-        if let Some(known) = self.prebuilt_use(declaration, ty, span) {
+        if let Some(known) = row
+            .ty
+            .and_then(|ty| self.prebuilt_use(declaration, ty, span))
+        {
             return Some(known);
         }
         let value = match &row.value {
@@ -210,7 +212,7 @@ impl Checker<'_> {
             }
         };
         let (value, name) = (value.clone(), row.declared.name.text.clone());
-        self.use_constant(declaration, Field { name, ty }, value, span)
+        self.use_constant(declaration, Field { name, ty: row.ty? }, value, span)
     }
 
     /// Counts one more use of a constant; false, which is reported, if there are too many.
@@ -243,6 +245,9 @@ impl Checker<'_> {
         let region = self.scope.region;
         if let (Some(block), Region::Handler | Region::Alone) = (&mut block, region) {
             block.statements.splice(..0, self.reach(span));
+        }
+        if let Some(block) = &block {
+            self.warn_of_failures(block);
         }
         let mut scope = std::mem::replace(&mut self.scope, Scope::new(region));
         self.functions.calls.append(&mut scope.calls);

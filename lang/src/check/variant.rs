@@ -70,7 +70,7 @@ impl Checker<'_> {
                 self.reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message))
             }
             None => {
-                let hint = self.names.near(&name.text, self.names.record_names());
+                let hint = self.names.missing_type_hint(&name.text, &[]);
                 let message = format!("there is no enum `{}`", name.text);
                 let code = &codes::UNKNOWN_TYPE;
                 self.reject(Diagnostic::new(code, name.span, message).maybe_hint(hint))

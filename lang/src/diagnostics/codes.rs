@@ -23,6 +23,11 @@ pub struct Code {
 }
 
 impl Code {
+    /// Whether the parser has had to skip or invent tokens.
+    pub(crate) fn breaks_structure(&self) -> bool {
+        [&BAD_CHARACTER, &OPEN_LITERAL, &UNBALANCED, &SYNTAX].contains(&self)
+    }
+
     /// Whether it reports an unknown name.
     pub fn is_about_names(&self) -> bool {
         [
@@ -76,6 +81,7 @@ codes! {
     UNBALANCED = "E0006" Error "unbalanced bracket"
     BRACE_IN_TEXT = "E0007" Error "single brace in a text"
     NON_ASCII_BYTES = "E0008" Error "non-ASCII character in bytes"
+    BAD_FORMAT = "E0009" Error "invalid format"
 
     // The shape of the program.
     SYNTAX = "E0020" Error "syntax error"
@@ -161,6 +167,10 @@ codes! {
     DROPPED_VALUE = "W0009" Warning "value is not used"
     CONSTANT_IN_PATTERN = "W0010" Warning "constant looks like a new variable"
     PART_MAY_BE_REPLACED = "W0011" Warning "matched value may be replaced"
+    STALE_COPY = "W0012" Warning "old copy undoes a change"
+    REMOVAL_IN_LOOP = "W0013" Warning "removal inside a loop over the list"
+    REPEATED_KEY = "W0014" Warning "repeated key"
+    ALWAYS_FAILS = "W0015" Warning "operation always fails"
 
     UPGRADE_HANDLER = "W0020" Warning "`on upgrade` may run twice, or never"
     LETTER_AS_ANSWER = "W0021" Warning "letter can become the answer"

@@ -8,8 +8,8 @@ use crate::source::Span;
 pub(crate) const LACKS: &str = "pasc has no ";
 
 pub(crate) const QUOTES_IN_TEXT: (&str, &str) = (
-    "quotes inside `{}` in a text",
-    "store the value in a variable first, and put its name in the braces; for a literal brace, write `{{`",
+    "quote directly after `{` in a text",
+    "for a literal brace, write `{{`; to insert a value that begins with a quote, put it in parentheses",
 );
 
 pub(crate) const HASH_COMMENTS: (&str, &str) = (

@@ -33,6 +33,16 @@ pub(crate) fn expects_type(diagnostic: &Diagnostic, ty: &str) -> bool {
     diagnostic.message.starts_with(&wrong_type(ty, ""))
 }
 
+/// The message for a field or method that a type lacks.
+pub(crate) fn unknown_member(ty: &str, kind: &str, name: &str) -> String {
+    format!("`{ty}` has no {kind} `{name}`")
+}
+
+/// The type that was given to [`unknown_member`], without its arguments.
+pub(crate) fn receiver(diagnostic: &Diagnostic) -> &str {
+    diagnostic.message.split(['`', '<']).nth(1).unwrap_or("")
+}
+
 /// The hint for a name that lacks the prefix of its module or enum.
 pub(crate) fn add_prefix(prefix: &str, name: &str) -> String {
     format!("{BEFORE_CODE}{prefix}.{name}`")

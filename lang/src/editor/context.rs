@@ -107,6 +107,26 @@ impl<'s> Tokens<'s> {
         self.code(self.operand_start(index)?..end + 1)
     }
 
+    /// The offset of the name of the innermost call that is open at `offset`, and how many of its commas come before that.
+    pub(super) fn enclosing_call(&self, offset: usize) -> Option<(usize, usize)> {
+        // The lexer closes an open bracket with a token of no length.
+        let mut inside = self.tokens.partition_point(|token| token.0 < offset);
+        loop {
+            let open = self.opener(inside)?;
+            let name = open.checked_sub(1)?;
+            if self.get(open) == Some(Token::LeftParen)
+                && self.word(name).is_some()
+                && self.tokens[name].2 == self.tokens[open].0
+            {
+                let is_comma = |at: &usize| {
+                    self.get(*at) == Some(Token::Comma) && self.opener(*at) == Some(open)
+                };
+                return Some((self.tokens[name].0, (open..inside).filter(is_comma).count()));
+            }
+            inside = open;
+        }
+    }
+
     /// What can stand in place of the word at `index`.
     pub(super) fn context(&self, index: usize) -> Context<'s> {
         use Token::*;

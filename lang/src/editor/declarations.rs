@@ -59,6 +59,7 @@ impl<'a> Declarations<'a> {
             ItemKind::Param(it) => (&it.name, Kind::State, item.span.end),
             ItemKind::Const(it) => (&it.name, Kind::Constant, item.span.end),
             ItemKind::Enum(it) => (&it.name, Kind::Enum, item.span.end),
+            ItemKind::Alias(it) => (&it.name, Kind::Type, item.span.end),
             ItemKind::Function(it) => (&it.name, Kind::Function, it.body.span.start),
             ItemKind::Record(it) => (&it.name, Kind::Record, item.span.end),
             ItemKind::Message(it) => (&it.name, Kind::Message, item.span.end),

@@ -120,6 +120,7 @@ fn reached<'a>(
             Some(ItemKind::Record(it) | ItemKind::Message(it)) => {
                 wanted.extend(it.fields.iter().map(|field| &field.ty));
             }
+            Some(ItemKind::Alias(it)) => wanted.push(&it.ty),
             Some(ItemKind::Enum(it)) => wanted.extend(it.variants.iter().flat_map(|it| &it.fields)),
             _ => {}
         }

@@ -104,7 +104,7 @@ impl<'a> Builder<'a> {
         let mut parts: Vec<&Part> = files.parts.iter().collect();
         parts.sort_by_key(|part| !part.is_library);
         let items = parts.into_iter().flat_map(|part| &part.program.items);
-        let types = items.filter_map(|item| Some((&*type_name(&item.kind)?.text, &item.kind)));
+        let types = items.filter_map(|item| Some((&*item.kind.type_name()?.text, &item.kind)));
         Builder {
             files,
             program,
@@ -139,7 +139,10 @@ impl<'a> Builder<'a> {
         for part in parts {
             for item in &part.program.items {
                 // The name of a replaced message then counts as a use of the program's own.
-                let winner = type_name(&item.kind).and_then(|name| self.types.get(&*name.text));
+                let winner = item
+                    .kind
+                    .type_name()
+                    .and_then(|name| self.types.get(&*name.text));
                 if !part.is_library || winner.is_none_or(|it| std::ptr::eq(*it, &item.kind)) {
                     self.declarations(&item.kind, &exposures);
                 }
@@ -152,7 +155,9 @@ impl<'a> Builder<'a> {
 
     /// Links the names that an item declares to themselves.
     fn declarations(&mut self, item: &ItemKind, exposures: &Exposures) {
-        let within = type_name(item).map_or(Exposure::default(), |name| exposures.of(&name.text));
+        let within = item
+            .type_name()
+            .map_or(Exposure::default(), |name| exposures.of(&name.text));
         let mut declare = |name: &ast::Name, kind, exposure| {
             if self.names.contains(&&*name.text) {
                 let is_field = kind == Kind::Field;
@@ -169,6 +174,7 @@ impl<'a> Builder<'a> {
         match item {
             ItemKind::Param(it) => declare(&it.name, Kind::State, Exposure::SETTING),
             ItemKind::Const(it) => declare(&it.name, Kind::Constant, within),
+            ItemKind::Alias(it) => declare(&it.name, Kind::Type, Exposure::default()),
             ItemKind::Timer(it) => declare(&it.name, Kind::Timer, Exposure::STORED),
             ItemKind::State(variables) => {
                 for variable in variables {
@@ -222,7 +228,7 @@ impl<'a> Builder<'a> {
                     self.member(of, name)
                 }
                 (_, Token::Upper(_)) => {
-                    let global = self.types.get(name).and_then(|item| type_name(item));
+                    let global = self.types.get(name).and_then(|item| item.type_name());
                     let is_qualifier = matches!(tokens.get(at + 1), Some((_, Token::Dot, _)));
                     let parameter = type_parameter(part, span, name).filter(|_| !is_qualifier);
                     parameter.or(global).map(|name| name.span)
@@ -281,14 +287,6 @@ impl<'a> Builder<'a> {
                 false => moved(offset, text, original),
             },
         }
-    }
-}
-
-fn type_name(item: &ItemKind) -> Option<&ast::Name> {
-    match item {
-        ItemKind::Record(it) | ItemKind::Message(it) => Some(&it.name),
-        ItemKind::Enum(it) => Some(&it.name),
-        _ => None,
     }
 }
 

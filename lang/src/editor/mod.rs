@@ -8,6 +8,7 @@
 mod context;
 mod declarations;
 mod exposure;
+mod fixes;
 mod format;
 mod index;
 mod manual;
@@ -23,6 +24,7 @@ pub use scope::{keywords, type_names};
 pub use symbol::{Definition, File, Kind, Symbol};
 #[doc(hidden)]
 pub use {
+    fixes::{Fix, apply, fixes},
     index::Origin,
     outline::{Entry, outline},
     references::{Project, Reference},
@@ -99,6 +101,14 @@ impl Cursor<'_> {
         let mut symbols = symbols.unwrap_or_default();
         symbols.retain(|symbol| !symbol.name.starts_with(PLACEHOLDER));
         symbols
+    }
+
+    /// The function or method whose arguments the cursor is in, and how many arguments come before it.
+    #[doc(hidden)]
+    pub fn call(&self) -> Option<(Symbol, usize)> {
+        let (offset, index) = Tokens::new(self.text()?).enclosing_call(self.offset)?;
+        let (symbol, _) = Cursor { offset, ..*self }.symbol()?;
+        symbol.is_callable().then_some((symbol, index))
     }
 
     /// The text of the file, if the compiler would read it and the cursor is in it.

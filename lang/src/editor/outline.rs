@@ -68,6 +68,7 @@ impl Outliner<'_> {
             ItemKind::Param(it) => named(&it.name, Kind::State),
             ItemKind::Const(it) => named(&it.name, Kind::Constant),
             ItemKind::Function(it) => named(&it.name, Kind::Function),
+            ItemKind::Alias(it) => named(&it.name, Kind::Type),
             ItemKind::Timer(it) => named(&it.name, Kind::Timer),
             ItemKind::Record(it) => record(it, Kind::Record),
             ItemKind::Message(it) => record(it, Kind::Message),

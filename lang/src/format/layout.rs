@@ -264,7 +264,7 @@ fn kind(token: Token) -> Token<'static> {
         Separator If Else For In While Break Continue Return And Or Not True False Send Reply
         Broadcast Assert Param Record Message State On When Invariant Test With From To Start
         Expect Nothing Unordered Timer Volatile Drop Upgrade Set Cancel Advance LeftBrace RightBrace LeftParen RightParen
-        LeftBracket RightBracket Comma Colon Dot DotDot Assign AddAssign SubAssign MulAssign
+        LeftBracket RightBracket Comma Colon Dot DotDot DotDotEqual Assign AddAssign SubAssign MulAssign
         DivAssign RemAssign Equal NotEqual Less LessEqual Greater GreaterEqual Plus Minus Star
         Slash Percent
     }

@@ -57,8 +57,13 @@ fn is_spaced(
         (LeftBrace, RightBrace) => false,
         (LeftBrace, _) => block(index - 1),
         (_, RightBrace) => block(index),
-        (LeftParen | LeftBracket | Dot | DotDot, _) => false,
-        (_, RightParen | RightBracket | Comma | Separator | Colon | Dot | DotDot) => false,
+        // A range in a pattern may lack one of its ends.
+        (DotDot, FatArrow | If | Or | Assign) => true,
+        (LeftParen | LeftBracket | Dot | DotDot | DotDotEqual, _) => false,
+        (Let | Or | Comma | Colon | Separator, DotDot | DotDotEqual) => true,
+        (_, RightParen | RightBracket | Comma | Separator | Colon | Dot | DotDot | DotDotEqual) => {
+            false
+        }
         (Fn, LeftParen) => false,
         (Less, _) if generic[index - 1] => false,
         (_, Less | Greater) if generic[index] => false,

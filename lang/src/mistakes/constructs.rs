@@ -12,7 +12,7 @@
 //! | `«`, `»` | nothing; the underlined part begins or ends here |
 
 use super::outline::Context::{self, *};
-use crate::diagnostics::{ATTRIBUTES, CAPITALIZED_OPTIONS, HASH_COMMENTS, QUOTES_IN_TEXT};
+use crate::diagnostics::{ATTRIBUTES, CAPITALIZED_OPTIONS, HASH_COMMENTS};
 
 pub(super) struct Construct {
     /// Where its first token can stand; anywhere if this is empty.
@@ -50,7 +50,7 @@ const VISIBILITY: (&str, &str) = (
 );
 const CAPITALS: (&str, &str) = (
     "constants in capitals",
-    "start the name with a lowercase letter: `const max_size: int = 10`",
+    "start the name with a lowercase letter: `const max_size = 10`",
 );
 const REFERENCES: (&str, &str) = (
     "references or pointers",
@@ -60,10 +60,6 @@ const OPTIONAL_TYPES: (&str, &str) = ("`?` in types", "write `option<T>`");
 const LIST_PATTERNS: (&str, &str) = (
     "list patterns",
     "match `xs.first()` or `xs.len()`, or use a guard: `_ if xs.is_empty() => …`",
-);
-const RANGE_PATTERNS: (&str, &str) = (
-    "range patterns",
-    "use a guard: `n if 1 <= n and n < 5 => …`",
 );
 const BARS: (&str, &str) = (
     "`|` in patterns",
@@ -78,7 +74,6 @@ pub(super) const REPORTED_ONCE: &[&str] = &[
     CAPITALS.0,
     REFERENCES.0,
     LIST_PATTERNS.0,
-    RANGE_PATTERNS.0,
     BARS.0,
     HASH_COMMENTS.0,
     CAPITALIZED_OPTIONS.0,
@@ -87,9 +82,8 @@ pub(super) const REPORTED_ONCE: &[&str] = &[
 /// The first row that matches counts.
 #[rustfmt::skip]
 pub(super) const CONSTRUCTS: &[Construct] = &[
-    row(QUOTES_IN_TEXT, &[Text], &["« ' »"]),
-    row(("format specifiers", "write only the value in the braces; to format it, use a method such as `x.to_scientific(3)`, `x.round()` or `b.to_hex()`"),
-        &[Text], &[":", "« ! » NAME"]),
+    row(("single quotes", "use double quotes, also between the braces of a text: `\"{names[\"ann\"]}\"`"), &[Text], &["« ' »"]),
+    row(("conversions with `!` in a text", "to show a value as code, write `\"{x:?}\"`"), &[Text], &["« ! » NAME"]),
     row(("generic enums", "declare an enum for each type that you need, or use `option<T>` or a generic record"),
         &[Top], &["enum UPPER « < ANY"]),
     row(("generic messages", "declare a message for each type; its fields can be generic records, such as `Pair<int, text>`"),
@@ -101,9 +95,10 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
     row(METHODS, &[Parameters], &["self )", "self ,", "& self", "& mut self"]),
     row(("traits or interfaces", "use a record for data, an enum for alternatives, or pass a function to a generic function"),
         &[Top], &["START trait|interface|protocol"]),
-    row(("type aliases", "write the type itself, or wrap it in a record: `record Id { value: int }`"),
-        &[Top], &["START type UPPER =", "START type UPPER <", "START type UPPER int|text|string",
-            "START typedef|alias|newtype"]),
+    row(("generic type aliases", "declare an alias for each type that you need: `type Ids = list<int>`"),
+        &[Top], &["START type UPPER « <"]),
+    row(("type aliases of this form", "write `type Id = int`"),
+        &[Top], &["START type UPPER int|text|string", "START typedef|alias|newtype"]),
     row(("inheritance", "give the record a field that holds the other one"),
         &[Top], &["record|message UPPER « extends|implements » UPPER", "record|message UPPER « :"]),
     row(VISIBILITY, &[Top], &["START pub|public|private|export"]),
@@ -137,7 +132,8 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
     row(("`..` in patterns", "leave out the fields that you do not need, and write `_` for the other values of a tuple or variant"),
         &[Pattern], &[".. END", ", « .. » )"]),
     row(LIST_PATTERNS, &[Pattern], &["["]),
-    row(RANGE_PATTERNS, &[Pattern], &["..", "<", ">", "<=", ">="]),
+    row(("comparisons as patterns", "use a range, such as `..5 => …`, `1..=4 => …` or `5.. => …`"),
+        &[Pattern], &["<", ">", "<=", ">="]),
     row(LIST_PATTERNS, &[], &["if|while let « ["]),
     row(BARS, &[Pattern], &["|"]),
     row(("`or` inside a pattern", "join whole patterns: `some(1) or some(2) => …`"),
@@ -146,11 +142,11 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
         &[Pattern], &["@", "as"]),
     row(("`case` labels", "write each arm as `pattern => …`, and the last one as `_ => …`"),
         &[Pattern], &["START case » ANY", "START default :"]),
-    row(("closures", "declare functions with `fn name(x: int) -> int { … }` and pass their names; `x => …` works only in `sorted` and `find`"),
+    row(("closures", "give a method such as `map` or `filter` a function as in `xs.map(x => 2 * x)`; anywhere else, declare it with `fn name(x: int) -> int { … }` and pass its name"),
         &[Code, Arguments], &["= « |", "( « |", ", « |", "= « ||", "( « ||", ", « ||", "move |", "move ||",
             "lambda NAME", "lambda :", "(…) « =>", "( ) =>", "= NAME « =>", "fn|func|function (…) {",
             "fn|func|function (…) ->", "fn|func|function (…) NAME"]),
-    row(("`?` operator", "use `let some(x) = value else { return }`, `if let` or `value.get_or(default)`"),
+    row(("`?` operator", "use `let some(x) = found else { return }`, `if let` or `found.get_or(default)`"),
         &[], &["? .", "? END", "? )", "? ,", "? ]", "? ?"]),
     row(("conditional operator `? :`", "use `if c { a } else { b }`"),
         &[], &["?"]),
@@ -169,14 +165,14 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
         &[Code], &["for NAME , NAME « : = range"]),
     row(("`for` with a condition", "use `while`"),
         &[Code], &["for NAME <", "for NAME <=", "for NAME >", "for NAME !="]),
-    row(("inclusive ranges", "ranges exclude their end; to include `b`, write `a..b + 1`"),
-        &[], &[".. ="]),
     row(("ranges with a step", "use `while`, or compute the value from the counter: `2 * i`"),
         &[Code], &[".. VALUE « step|by"]),
     row(("spread operator", "join lists with `+`; to copy a record, write `{ ..old, field: value }`"),
         &[], &["[ « .. .", "{ « .. .", ", « .. .", "( « .. .", "[ « * NAME"]),
-    row(("ranges as values", "`a..b` works only after `for … in` and in slices; write `a <= x and x < b`, or `[i for i in a..b]` for a list"),
+    row(("ranges as values", "`a..b` works only in loops, slices and patterns; write `a <= x and x < b`, or `[i for i in a..b]` for a list"),
         &[Code, Arguments], &["VALUE « .. » VALUE"]),
+    row(("ranges as values", "`a..=b` works only in loops, slices and patterns; write `a <= x and x <= b`, or `[i for i in a..=b]` for a list"),
+        &[Code, Arguments], &["VALUE « ..= » VALUE"]),
     row(("casts", "convert with a method, such as `.to_float()`, `.to_int()` or `.to_text()`"),
         &[], &["as NAME", "as UPPER", "( int|float ) VALUE"]),
     row(("type arguments in calls", "leave them out; if the arguments do not decide the type, declare that of the result: `let x: list<int> = …`"),

@@ -1,6 +1,7 @@
 //! Names that other languages have and this one does not.
 
 use super::around::{Around, word_at_start};
+use super::methods;
 use crate::diagnostics::{Diagnostic, codes, phrases};
 
 /// What stands for null.
@@ -8,7 +9,7 @@ pub(super) const NO_VALUE: &str =
     "there is no null; use an `option<T>`, which is `none` or `some(x)`";
 
 /// Types under other names.
-const TYPES: &[(&[&str], &str)] = &[
+pub(super) const TYPES: &[(&[&str], &str)] = &[
     (
         &["string", "String", "str", "varchar", "char"],
         "the type for text is `text`",
@@ -25,8 +26,12 @@ const TYPES: &[(&[&str], &str)] = &[
         "the type for `true` and `false` is `bool`",
     ),
     (
-        &["Float", "double", "f32", "f64", "decimal", "real"],
+        &["Float", "double", "f32", "f64", "real"],
         "the type for fractions is `float`",
+    ),
+    (
+        &["decimal", "money", "Money", "BigDecimal", "numeric"],
+        "the type for exact fractions is `Decimal`, which needs `use std.decimal`",
     ),
     (
         &["deque", "Deque", "VecDeque", "queue", "Queue"],
@@ -94,88 +99,8 @@ const TYPES: &[(&[&str], &str)] = &[
     ),
 ];
 
-/// Methods and fields of containers under other names.
-const METHODS: &[(&[&str], &str)] = &[
-    (
-        &["length", "size", "count", "Len", "len_", "Length", "Count"],
-        "use `.len()` for the number of elements",
-    ),
-    (
-        &["append", "add", "push_back", "Add", "append_all"],
-        "use `.push(x)` for a list or `.insert(x)` for a set",
-    ),
-    (
-        &["put", "set", "store"],
-        "assign to an entry of the map: `map[key] = value`",
-    ),
-    (
-        &[
-            "contains",
-            "has",
-            "includes",
-            "contains_key",
-            "containsKey",
-            "exists",
-            "has_key",
-        ],
-        "use `in`: `x in xs`",
-    ),
-    (
-        &["delete", "erase", "del", "discard", "remove_all", "unset"],
-        "use `.remove(x)`",
-    ),
-    (&["isEmpty", "empty", "is_none"], "use `.is_empty()`"),
-    (
-        &["sort", "Sort", "order"],
-        "use `.sorted()`, which returns a new list",
-    ),
-    (
-        &[
-            "map", "filter", "flat_map", "flatMap", "collect", "select", "where",
-        ],
-        "use a comprehension: `[x * 2 for x in xs if x > 0]`",
-    ),
-    (
-        &["reduce", "fold", "foldl", "inject", "aggregate"],
-        "use `sum(x for x in xs)`, or a `for` loop that updates a `var`",
-    ),
-    (
-        &["for_each", "forEach", "each", "iter", "into_iter"],
-        "use a loop: `for x in xs { … }`",
-    ),
-    (
-        &["any", "some", "all", "every"],
-        "use `any(x > 0 for x in xs)` or `all(x > 0 for x in xs)`",
-    ),
-    (&["sum"], "use `sum(xs)`"),
-    (
-        &["items", "iteritems"],
-        "loop over the map: `for key, value in map { … }`",
-    ),
-    (
-        &["substring", "substr", "slice", "take", "skip", "drop"],
-        "use a slice: `xs[from..to]`",
-    ),
-    (
-        &["unwrap", "expect", "unwrap_or"],
-        "use `.get_or(default)`, or `if let some(x) = …`",
-    ),
-    (
-        &["to_string", "toString", "to_str", "str", "String"],
-        "use `.to_text()`",
-    ),
-    (
-        &["to_int", "toInt", "parse", "to_i"],
-        "use `.parse_int()`, which returns an option",
-    ),
-    (
-        &["format"],
-        "put values into a text with braces: `\"total: {total}\"`",
-    ),
-];
-
 /// Functions of other languages.
-const FUNCTIONS: &[(&[&str], &str)] = &[
+pub(super) const FUNCTIONS: &[(&[&str], &str)] = &[
     (
         &[
             "print", "println", "printf", "log", "console", "echo", "debug", "fmt", "trace", "puts",
@@ -183,7 +108,7 @@ const FUNCTIONS: &[(&[&str], &str)] = &[
         "write `debug(value)`, which prints in `pasc test`, `pasc run` and `pasc sim`",
     ),
     (
-        &["rand", "randint", "rnd", "math", "Math"],
+        &["rand", "randint", "rnd"],
         "use `random(n)` for a number from 0 to n - 1",
     ),
     (
@@ -191,10 +116,20 @@ const FUNCTIONS: &[(&[&str], &str)] = &[
         "handlers cannot wait; set a timer with `set name in 50ms` and handle it in `on timer name`",
     ),
     (&["len", "length", "size", "count"], "use `xs.len()`"),
-    (&["range"], "use `a..b`, which excludes `b`"),
+    (
+        &["Math"],
+        "add `use std.math`, or call a method such as `real.sqrt()`",
+    ),
+    (
+        &[
+            "abs", "sqrt", "floor", "ceil", "round", "exp", "ln", "pow", "sin", "cos",
+        ],
+        "this is a method, so write it after the number, as in `real.abs()`",
+    ),
+    (&["range"], "use `a..b`, which excludes `b`, or `a..=b`"),
     (
         &["panic", "throw", "raise", "error", "exit"],
-        "use `return` to leave a handler early",
+        "use `assert condition, \"why\"` to fail, or `return` to leave a handler early",
     ),
     (
         &["str", "String", "to_string", "toString"],
@@ -214,7 +149,7 @@ const FUNCTIONS: &[(&[&str], &str)] = &[
     ),
     (
         &["map", "filter"],
-        "use a comprehension: `[x * 2 for x in xs if x > 0]`",
+        "this is a method of lists, as in `xs.map(x => 2 * x)` and `xs.filter(x => x > 0)`",
     ),
     (
         &["time", "clock", "Date", "datetime", "now"],
@@ -232,9 +167,10 @@ pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Opti
     if code == &codes::UNKNOWN_TYPE {
         in_table(TYPES)
     } else if code == &codes::UNKNOWN_METHOD {
-        in_table(METHODS)
+        methods::hint(phrases::receiver(diagnostic), text, around.before)
     } else if code == &codes::UNKNOWN_FIELD {
-        field(text, around).or_else(|| in_table(METHODS))
+        field(diagnostic, text, around)
+            .or_else(|| methods::hint(phrases::receiver(diagnostic), text, around.before))
     } else if code == &codes::UNKNOWN_FUNCTION {
         in_table(FUNCTIONS)
     } else if code == &codes::UNKNOWN_NAME {
@@ -285,16 +221,11 @@ fn of_state(around: &Around) -> Option<String> {
 }
 
 /// A method without its parentheses, or a variable of the state after `self`.
-fn field(text: &str, around: &Around) -> Option<String> {
+fn field(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<String> {
     if around.before.ends_with("self.") {
         return Some(format!("write `{text}` without a prefix"));
     }
-    const METHODS: [&str; 14] = [
-        "len", "is_empty", "clear", "pop", "keys", "values", "sorted", "first", "last", "remove",
-        "insert", "push", "get", "to_text",
-    ];
-    METHODS
-        .contains(&text)
+    methods::exists(phrases::receiver(diagnostic), text)
         .then(|| format!("add parentheses to call the method: `{text}()`"))
 }
 

@@ -81,7 +81,7 @@ impl<'s> Level<'s> {
     fn follow(&mut self, token: Token<'s>) {
         self.head = (token != Token::Separator).then(|| self.head.unwrap_or(token));
         match token {
-            Token::Match => self.awaits_arms = true,
+            Token::Match | Token::OperandMatch => self.awaits_arms = true,
             Token::FatArrow | Token::If if self.holds_arms => self.context = Context::Code,
             Token::Separator | Token::Comma if self.holds_arms => self.context = Context::Pattern,
             _ => {}

@@ -101,10 +101,14 @@ fn arms(around: &Around) -> Option<Guess> {
     let line_before = around.before.lines().rev().nth(1).unwrap_or("").trim_end();
     let sent = line_before.split_once("=> ").map_or("", |it| it.1);
     match around.found {
-        "assert" | "set" | "cancel" | "let" | "var" | "for" | "while"
-            if around.tail().ends_with("=>") && innermost(around.line()) != Some('(') =>
-        {
+        "let" | "var" if around.tail().ends_with("=>") && innermost(around.line()) != Some('(') => {
             Guess::new("put the statement in braces: `=> { … }`")
+        }
+        _ if around.found.starts_with('"')
+            && around.line().contains("=> assert ")
+            && around.tail().ends_with(',') =>
+        {
+            Guess::new("put an `assert` with a message in braces: `=> { … }`")
         }
         "=>" if names_message_first(sent) && sent.ends_with("},") => {
             Guess::new("the `send` in the arm above has no receiver: `send address, Message { … }`")
@@ -131,7 +135,7 @@ fn testing(around: &Around) -> Option<Guess> {
 }
 
 /// Statements that do not exist, with what is used instead.
-const STATEMENTS: &[(&[&str], &str)] = &[
+pub(super) const STATEMENTS: &[(&[&str], &str)] = &[
     (&["foreach"], "use `for x in xs { … }`"),
     (
         &["switch", "case", "when"],
@@ -150,7 +154,7 @@ const STATEMENTS: &[(&[&str], &str)] = &[
     ),
     (
         &["throw", "raise"],
-        "use `return` to leave a handler early, or `fail` in an `attempt`",
+        "use `assert condition, \"why\"` to fail, or `fail` in an `attempt`",
     ),
     (
         &["delete", "del"],
@@ -248,16 +252,15 @@ fn names_message_first(line: &str) -> bool {
 
 /// Functions and patterns that are written in another way.
 fn bindings(around: &Around) -> Option<Guess> {
-    const FUNCTION: &str = "declare functions with `fn name(x: int) -> int { … }`; `x => …` works only in `sorted` and `find`";
+    const FUNCTION: &str = "declare functions with `fn name(x: int) -> int { … }`; `x => …` works only in methods such as `map`, `filter` and `find`";
     let (found, first, line) = (around.found, around.first_word(), around.line());
     let last = around.last_word();
     let declares = matches!(last, "let" | "var");
     match found {
-        "=" | "+=" | "-=" | "*=" | "/=" if line.contains("=>") => {
-            Guess::new(match innermost(line) {
-                Some('(') => "`x => …` can only compute a value; use a `for` loop",
-                _ => "put the statement in braces: `=> { … }`",
-            })
+        "=" | "+=" | "-=" | "*=" | "/=" if line.contains("=>") && innermost(line) == Some('(') => {
+            Guess::new(
+                "`x => …` can only compute a value; to change the elements, write `for var x in xs { … }`",
+            )
         }
         "=>" if first != "match" => Guess::new(FUNCTION),
         "{" if line.contains("= fn(") => Guess::new(FUNCTION),
@@ -281,6 +284,8 @@ fn bindings(around: &Around) -> Option<Guess> {
     }
 }
 
+const POWER: &str = "there is no power operator; multiply, or use `x.pow(y)` on a `float`";
+
 /// Operators that do not exist, or are written otherwise.
 fn operators(around: &Around) -> Option<Guess> {
     let (tail, found) = (around.tail(), around.found);
@@ -292,6 +297,11 @@ fn operators(around: &Around) -> Option<Guess> {
             "write `{} += 1`",
             or_a_name(word_at_start(&around.after[1..]))
         )),
+        "+" | "*" | "/" | "%" | "==" | "!="
+            if around.line().is_empty() && around.after.starts_with(' ') =>
+        {
+            Guess::new("to continue a statement, put the operator at the end of the line before")
+        }
         "+" | "*" | "/" | "%" if adjacent && assigns(tail) => Guess::new(format!(
             "write the operator before the equals sign: `{} {found}= …`",
             or_a_name(name(1))
@@ -299,17 +309,13 @@ fn operators(around: &Around) -> Option<Guess> {
         "+=" | "-=" if adjacent && tail.ends_with(['+', '-']) => {
             Guess::new(format!("write `{} {found} …`", name(1)))
         }
-        "*=" if adjacent && tail.ends_with('*') => {
-            Guess::new("there is no power operator; multiply instead")
-        }
+        "*=" if adjacent && tail.ends_with('*') => Guess::new(POWER),
         "=" if adjacent && tail.ends_with("==") => Guess::new("use `==` to compare"),
         "." if adjacent && tail.ends_with("..") => {
-            Guess::new("write a range with two dots: `a..b`, which excludes `b`")
+            Guess::new("write a range with `..`, which excludes its end, or with `..=`")
         }
         ">" if adjacent && tail.ends_with('<') => Guess::new("use `!=`"),
-        "*" if adjacent && tail.ends_with('*') => {
-            Guess::new("there is no power operator; multiply instead")
-        }
+        "*" if adjacent && tail.ends_with('*') => Guess::new(POWER),
         ":" if around.after.starts_with('=') => Guess::new(format!(
             "declare a variable with `let`, or `var` if it changes: `let {} = …`",
             name(0)
@@ -496,7 +502,13 @@ fn declarations(around: &Around) -> Option<Guess> {
     let (found, line) = (around.found, around.line());
     let begins = line.is_empty();
     match found {
-        "struct" | "class" | "type" | "data" if begins => {
+        "type" if begins && around.after.contains('=') && !around.after.contains('{') => {
+            Guess::new("the name of a type starts with an uppercase letter, as in `type Id = int`")
+        }
+        ":" if around.first_word() == "for" && !line.contains(" in ") => Guess::new(
+            "a loop's variables get their types from the collection, so declare that with its type first",
+        ),
+        "struct" | "class" | "data" | "type" if begins => {
             Guess::new("use a record: `record Name { field: type }`")
         }
         "/" if around.after.starts_with(['*', ' ']) => {

@@ -37,6 +37,7 @@ pub(crate) fn resolve<'a>(modules: &[Module<'a>]) -> Names<'a> {
     for (number, index) in messages.into_iter().enumerate() {
         names.messages[number].record = names.record_at(index, 0);
     }
+    names.decimal = names.library_type(DECIMAL, "Decimal");
     for module in modules {
         names.functions(module);
         names.constants(module);
@@ -47,7 +48,7 @@ pub(crate) fn resolve<'a>(modules: &[Module<'a>]) -> Names<'a> {
 }
 
 impl<'a> Names<'a> {
-    /// The records, enums and messages of a file.
+    /// The records, enums, aliases and messages of a file.
     fn types_of(&mut self, module: &Module<'a>) {
         for item in &module.program.items {
             match &item.kind {
@@ -65,6 +66,14 @@ impl<'a> Names<'a> {
                     let row = Record::Declared(Declared::Enum(declared));
                     let row = (row, declared.name.span);
                     self.records.insert(&declared.name.text, row);
+                }
+                ast::ItemKind::Alias(alias) if self.declare_type(module, &alias.name) => {
+                    let row = (
+                        Record::Declared(Declared::Alias(&alias.ty)),
+                        alias.name.span,
+                    );
+                    self.records.insert(&alias.name.text, row);
+                    self.aliases.push(&alias.name.text);
                 }
                 ast::ItemKind::Message(fields) if self.declare_type(module, &fields.name) => {
                     let row = MessageName {

@@ -6,7 +6,7 @@
 
 use std::collections::VecDeque;
 
-use super::names::Module;
+use super::names::{Module, qualified};
 use crate::diagnostics::{Diagnostic, codes, did_you_mean, settle};
 use crate::source::{SourceFile, Span, resolved};
 use crate::syntax::ast::{self, ItemKind, Use};
@@ -142,6 +142,7 @@ pub(crate) fn load(source: &SourceFile) -> Files {
         }
         next += 1;
     }
+    files.hide_library_types();
     files
 }
 
@@ -168,6 +169,44 @@ impl Files {
         self.claim(0, &mut modules);
         self.rank(0, &mut modules, &mut 0);
         modules
+    }
+
+    /// Lets the program's own types win over those of the standard library, so that the library can grow. A type that loses its name
+    /// is called `module.Name` inside the compiler. Two messages cannot share a name; see `Names::is_replaced`.
+    fn hide_library_types(&mut self) {
+        let items = |is_library: bool| {
+            let parts = self
+                .parts
+                .iter()
+                .filter(move |part| part.is_library == is_library);
+            parts.flat_map(|part| {
+                part.program
+                    .items
+                    .iter()
+                    .filter_map(move |item| Some((part, &item.kind, &item.kind.type_name()?.text)))
+            })
+        };
+        let is_message = |kind: &ItemKind| matches!(kind, ItemKind::Message(_));
+        let hidden = items(true).filter(|(_, kind, name)| {
+            items(false).any(|(_, own, own_name)| {
+                own_name == *name && !(is_message(own) && is_message(kind))
+            })
+        });
+        let renamed: Vec<(String, String)> = hidden
+            .map(|(part, _, name)| (name.clone(), qualified(&part.module, name)))
+            .collect();
+        for part in self
+            .parts
+            .iter_mut()
+            .filter(|part| part.is_library && !renamed.is_empty())
+        {
+            part.program = parse_part(
+                &self.source,
+                part.span.start as usize..part.span.end as usize,
+                &renamed,
+            )
+            .program;
+        }
     }
 
     /// The part that a test file tests: the first that it uses outside the standard library.
@@ -303,7 +342,7 @@ impl Files {
 
     /// Parses a file whose text is at `span`, and returns its index.
     fn push(&mut self, module: &str, name: &str, span: Span, used: Span) -> usize {
-        let parsed = parse_part(&self.source, span.start as usize..span.end as usize);
+        let parsed = parse_part(&self.source, span.start as usize..span.end as usize, &[]);
         self.diagnostics.extend(parsed.diagnostics);
         self.parts.push(Part {
             module: module.to_string(),

@@ -36,6 +36,10 @@ pub(crate) const OWN_FUNCTIONS: [&str; 13] = [
 /// The module of the functions that the language's own methods are.
 pub(crate) const PRELUDE: &str = "std prelude";
 
+/// The standard modules whose types the compiler knows.
+pub(crate) const DECIMAL: &str = "decimal";
+pub(crate) const DATE: &str = "date";
+
 /// A file that the program consists of.
 #[derive(Clone, Copy)]
 pub(crate) struct Module<'a> {
@@ -95,14 +99,20 @@ pub(crate) fn qualified(module: &str, name: &str) -> String {
     }
 }
 
+/// A name without its prefix. For a type, this is the name that it is stored and sent under.
+pub(crate) fn unqualified(name: &str) -> &str {
+    name.split_once('.').map_or(name, |(_, name)| name)
+}
+
 /// A declaration of a type.
 #[derive(Clone, Copy)]
 pub(crate) enum Declared<'a> {
     Record(&'a ast::Fields),
     Enum(&'a ast::Enum),
+    Alias(&'a ast::Type),
 }
 
-/// A declared record, message or enum, and how far its parts are known.
+/// A declared record, message, enum or alias, and how far its parts are known.
 pub(super) enum Record<'a> {
     Declared(Declared<'a>),
     /// Its fields are being looked at: meeting it now means that it contains itself.
@@ -190,6 +200,10 @@ impl Packings {
 pub(crate) struct Names<'a> {
     pub(crate) types: TypeTable,
     pub(crate) basic: Basic,
+    /// `Decimal`, if the program uses `std.decimal`.
+    pub(crate) decimal: Option<TypeId>,
+    /// The names in `records` that are aliases.
+    pub(super) aliases: Vec<&'a str>,
     pub(super) records: IndexMap<&'a str, (Record<'a>, Span)>,
     /// Records whose uses choose types.
     pub(super) generic: IndexMap<&'a str, &'a ast::Fields>,
@@ -227,6 +241,8 @@ impl<'a> Names<'a> {
         Names {
             types,
             basic,
+            decimal: None,
+            aliases: Vec::new(),
             records: IndexMap::new(),
             generic: IndexMap::new(),
             open_generics: Vec::new(),
@@ -312,6 +328,33 @@ impl<'a> Names<'a> {
             Record::Known(ty) => Some(ty),
             Record::Declared(_) | Record::Open => Some(None),
         }
+    }
+
+    /// Whether this is the name of a standard module that the program uses.
+    pub(crate) fn uses_library(&self, name: &str) -> bool {
+        self.modules
+            .iter()
+            .any(|module| module.is_library && module.name == name)
+    }
+
+    /// A type of a standard module, also if the program has taken its name.
+    pub(crate) fn library_type(&self, module: &str, name: &str) -> Option<TypeId> {
+        self.uses_library(module).then_some(())?;
+        self.record(&qualified(module, name))
+            .or_else(|| self.record(name))?
+    }
+
+    /// The hint for a type that is not declared: the standard module that has it, or else the nearest of `others` and the declared types.
+    pub(crate) fn missing_type_hint<'n>(
+        &'n self,
+        name: &str,
+        others: &[&'n str],
+    ) -> Option<String> {
+        let import = pasc_stdlib::module_of_type(name)
+            .map(|module| format!("add `use std.{module}` at the top of the file"));
+        let declared = self.record_names().filter(|name| !name.contains('.'));
+        let near = self.near(name, others.iter().copied().chain(declared));
+        near.or(import)
     }
 
     /// Names of all records, messages and enums.

@@ -23,6 +23,15 @@ fn number(name: &str, little_endian: bool) -> Option<Number> {
     })
 }
 
+/// `f32` and `f64`.
+fn float(name: &str, little_endian: bool) -> Option<Number> {
+    let size = [("f32", 4), ("f64", 8)]
+        .into_iter()
+        .find(|(known, _)| *known == name)?
+        .1;
+    Some(Number::float(size, little_endian))
+}
+
 /// Whether the part takes all bytes that are left.
 fn is_open(part: &Part) -> bool {
     matches!(
@@ -31,15 +40,28 @@ fn is_open(part: &Part) -> bool {
     )
 }
 
+/// Whether the bytes can also stand for `none`.
+fn has_none(form: Form) -> bool {
+    match form {
+        Form::Bytes(length) | Form::Text(length) | Form::List(length, _) => {
+            matches!(length, Length::Before(number) if number.signed)
+        }
+        Form::Int(number) => number.is_float(),
+        Form::Bool | Form::Record(..) => false,
+    }
+}
+
 impl Names<'_> {
     fn bad_packing<T>(&mut self, span: Span, message: String, hint: &str) -> Option<T> {
         self.report(Diagnostic::new(&codes::BAD_PACKING, span, message).hint(hint));
         None
     }
 
-    /// Whether the name is that of a number with a size, which only packed records have.
-    pub(super) fn is_packed_number(&self, name: &str) -> bool {
-        self.packed.inside && number(name, false).is_some()
+    /// The type of a number with a size, which only packed records have.
+    pub(super) fn packed_number(&self, name: &str) -> Option<TypeId> {
+        let int = number(name, false).map(|_| self.basic.int);
+        int.or(float(name, false).map(|_| self.basic.float))
+            .filter(|_| self.packed.inside)
     }
 
     /// `i32 text`: the type behind its size.
@@ -119,6 +141,27 @@ impl Names<'_> {
             _ => (None, written),
         };
         let form = match (self.types.get(id)?.clone(), size) {
+            (found, _)
+                if self.aliases.contains(&ty.name.text.as_str())
+                    && !matches!(found, Type::Record { .. }) =>
+            {
+                let message = format!("`{}` is an alias, and so has no sizes", ty.name.text);
+                return self.bad_packing(
+                    ty.span,
+                    message,
+                    "write the type itself, such as `u16` or `u8 text`",
+                );
+            }
+            (Type::Float, None) => match float(&ty.name.text, little_endian) {
+                Some(number) => Form::Int(number),
+                None => {
+                    return self.bad_packing(
+                        ty.span,
+                        "this `float` needs a size".to_string(),
+                        "write `f32` or `f64`",
+                    );
+                }
+            },
             (Type::Int, None) => match number(&ty.name.text, little_endian) {
                 Some(number) => Form::Int(number),
                 None => {
@@ -162,7 +205,7 @@ impl Names<'_> {
                     None => return Some(self.packed.list[known.0 as usize].parts.clone()),
                 }
             }
-            (Type::Int | Type::Bool | Type::Option { .. }, Some(size)) => {
+            (Type::Int | Type::Float | Type::Bool | Type::Option { .. }, Some(size)) => {
                 let message = format!("`{}` cannot stand before `{}`", size.text, ty.name.text);
                 return self.bad_packing(size.span, message, "leave it out");
             }
@@ -180,7 +223,7 @@ impl Names<'_> {
         }])
     }
 
-    /// An option: its value has a length, and -1 stands for none.
+    /// An option: a length of -1 stands for none, and so does a float that is NaN.
     fn optional_part(
         &mut self,
         written: &ast::Type,
@@ -189,8 +232,7 @@ impl Names<'_> {
     ) -> Option<Vec<Part>> {
         let mut parts = self.part(written, value, little_endian)?;
         if let [part] = &mut parts[..]
-            && let Form::Bytes(length) | Form::Text(length) | Form::List(length, _) = part.form
-            && matches!(length, Length::Before(number) if number.signed)
+            && has_none(part.form)
             && !part.optional
         {
             part.optional = true;

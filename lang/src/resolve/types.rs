@@ -5,7 +5,7 @@ use pasc_vm::types::{
     Field, MAX_TYPE_DEPTH, MAX_VARIANTS, MAX_WIDTH_WORDS, Type, TypeError, TypeId, Variant,
 };
 
-use super::names::{Declared, Names, Record, declared_twice};
+use super::names::{Declared, Names, Record, declared_twice, unqualified};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -37,6 +37,8 @@ impl<'a> Names<'a> {
     pub(super) fn ty_within(&mut self, ty: &ast::Type, level: u32) -> Option<TypeId> {
         match ty.form {
             ast::TypeForm::Named | ast::TypeForm::Var => {}
+            // The checker fills it in, once it knows the constant's value.
+            ast::TypeForm::Inferred => return None,
             ast::TypeForm::Sized => return self.sized_type(ty, level),
             ast::TypeForm::Tuple => return self.tuple_type(ty, level),
             ast::TypeForm::Function | ast::TypeForm::FunctionWithResult => {
@@ -70,7 +72,7 @@ impl<'a> Names<'a> {
                 let value = self.element_type(ty, level)?;
                 return self.intern(Type::Option { value }, ty.span);
             }
-            size if self.is_packed_number(size) => basic.int,
+            size if let Some(number) = self.packed_number(size) => number,
             _ => {
                 if let Some(declared) = self.generic.get(name).copied() {
                     return self.generic_type(declared, ty, level);
@@ -99,8 +101,7 @@ impl<'a> Names<'a> {
     }
 
     fn unknown_type(&mut self, name: &ast::Name) {
-        let records = self.records.keys().copied();
-        let hint = self.near(&name.text, TYPE_NAMES.into_iter().chain(records));
+        let hint = self.missing_type_hint(&name.text, &TYPE_NAMES);
         let fallback = "the types are `int`, `float`, `bool`, `text`, `bytes`, `address`, `duration`, \
                         `list<T>`, `set<T>`, `map<K, V>`, `ordered_set<T>`, `ordered_map<K, V>`, `option<T>`, \
                         tuples `(A, B)` and the program's records and enums";
@@ -169,7 +170,7 @@ impl<'a> Names<'a> {
             return None;
         }
         let names: Vec<String> = arguments.iter().map(|ty| self.types.name(*ty)).collect();
-        let name = format!("{}<{}>", declared.name.text, names.join(", "));
+        let name = format!("{}<{}>", unqualified(&declared.name.text), names.join(", "));
         let parameters = declared.type_parameters.iter();
         let environment: Vec<(String, TypeId)> = parameters
             .map(|parameter| parameter.name.text.clone())
@@ -286,12 +287,13 @@ impl<'a> Names<'a> {
         let outer = std::mem::take(&mut self.type_arguments);
         let order = match declared {
             Declared::Record(fields) => fields.byte_order.as_ref(),
-            Declared::Enum(_) => None,
+            Declared::Enum(_) | Declared::Alias(_) => None,
         };
         let packed = self.packed.enter(order);
         let ty = match declared {
             Declared::Record(fields) => self.fields_type(fields, level),
             Declared::Enum(declared) => self.enum_type(declared, level),
+            Declared::Alias(ty) => self.ty_within(ty, level),
         };
         self.packed.leave(packed);
         if let (Declared::Record(fields), Some(order), Some(ty)) = (declared, order, ty) {
@@ -314,7 +316,7 @@ impl<'a> Names<'a> {
     /// The name by which other processes know a message. A new message of the standard library must not take a name away from
     /// programs, so it is declared as `Name_`. Outside, it is `Name`, unless the program has a type with that name.
     fn outside_name(&self, declared: &'a ast::Fields) -> &'a str {
-        let name = declared.name.text.as_str();
+        let name = unqualified(&declared.name.text);
         let library = self.modules.iter().filter(|module| module.is_library);
         let mut items = library.flat_map(|module| &module.program.items);
         let is_same = |item: &ast::Item| matches!(&item.kind, ast::ItemKind::Message(it) if std::ptr::eq(it, declared));
@@ -363,7 +365,7 @@ impl<'a> Names<'a> {
             })
         };
         let ty = Type::Enum {
-            name: declared.name.text.clone(),
+            name: unqualified(&declared.name.text).to_owned(),
             variants: variants.into_iter().map(variant).collect::<Option<_>>()?,
         };
         self.intern(ty, declared.name.span)

@@ -23,6 +23,8 @@ pub(crate) struct Builder<'s> {
     pub(crate) diagnostics: Vec<Diagnostic>,
     /// Errors of the parser itself, of which only some are worth reporting.
     pub(crate) syntax: Vec<(Skipped, Diagnostic)>,
+    /// The names that types get instead of their written ones.
+    pub(crate) renamed: &'s [(String, String)],
     /// The first place that is nested too deeply.
     too_deep: Option<Span>,
 }
@@ -39,6 +41,7 @@ impl<'s> Builder<'s> {
             lexed,
             diagnostics,
             syntax: Vec::new(),
+            renamed: &[],
             too_deep: None,
         }
     }
@@ -52,6 +55,11 @@ impl<'s> Builder<'s> {
             text: text.to_string(),
             span: self.span(start, end),
         }
+    }
+
+    pub(crate) fn type_name(&mut self, written: &str, start: usize, end: usize) -> Name {
+        let renamed = self.renamed.iter().find(|(old, _)| old == written);
+        self.name(renamed.map_or(written, |(_, new)| new), start, end)
     }
 
     pub(crate) fn item(&mut self, kind: ItemKind, start: usize, end: usize) -> Item {
@@ -192,7 +200,10 @@ impl<'s> Builder<'s> {
             | PatternKind::Variant(_, _, parts)
             | PatternKind::Tuple(parts) => highest(parts.iter().map(|part| part.depth)),
             PatternKind::Record(_, fields) => highest(fields.iter().map(|field| field.1.depth)),
-            PatternKind::Name(_) | PatternKind::Var(_) | PatternKind::Literal(_) => 0,
+            PatternKind::Name(_)
+            | PatternKind::Var(_)
+            | PatternKind::Literal(_)
+            | PatternKind::Range(..) => 0,
         };
         if self.fits(depth, span) {
             Pattern { kind, span, depth }
@@ -223,6 +234,36 @@ impl<'s> Builder<'s> {
         }
         texts.push(self.text(last, last_start));
         self.expr(ExprKind::Interpolation(texts, values), start, end)
+    }
+
+    /// A value in a text, and its format with the place of the colon.
+    pub(crate) fn formatted(
+        &mut self,
+        value: Expr,
+        (colon, format): (usize, &str),
+        start: usize,
+        end: usize,
+    ) -> Expr {
+        let span = self.span(colon, end);
+        let kind = match super::format::read(&format[1..], span) {
+            Ok(format) => ExprKind::Formatted(value.into(), format),
+            Err(message) => {
+                let hint = super::format::hint(format);
+                self.diagnostics
+                    .push(Diagnostic::new(&codes::BAD_FORMAT, span, message).hint(hint));
+                ExprKind::Error
+            }
+        };
+        self.expr(kind, start, end)
+    }
+
+    /// The exclusive end of a range that includes `last`, after the `..=` at `at`.
+    pub(crate) fn after_last(&mut self, last: Expr, at: usize) -> Expr {
+        let (one, end) = (
+            self.expr(ExprKind::Int(1), at, at + "..=".len()),
+            last.span.end as usize,
+        );
+        self.binary(BinaryOperator::Add, last, one, at, end)
     }
 
     /// One operator or several of the same kind before an operand.
@@ -267,9 +308,11 @@ impl<'s> Builder<'s> {
 
     pub(crate) fn number(&mut self, text: &str, start: usize, end: usize) -> Expr {
         let number = match literals::duration(text) {
+            _ if text.starts_with('b') => literals::byte(text).map(ExprKind::Int),
             Some(duration) => duration.map(ExprKind::Duration),
-            None if text.starts_with('b') => literals::byte(text).map(ExprKind::Int),
-            None if literals::is_float(text) => literals::float(text).map(ExprKind::Float),
+            None if literals::is_float(text) => {
+                literals::float(text).map(|number| ExprKind::Float(number, text.to_owned()))
+            }
             None => literals::integer(text).map(ExprKind::Int),
         };
         let kind = number.unwrap_or_else(|problem| self.problem(problem, start));
@@ -419,7 +462,9 @@ fn statement_height(kind: &StatementKind) -> u32 {
 
 fn expr_height(kind: &ExprKind) -> u32 {
     match kind {
-        ExprKind::Field(base, _) | ExprKind::Lambda(_, base) => base.depth,
+        ExprKind::Field(base, _) | ExprKind::Lambda(_, base) | ExprKind::Formatted(base, _) => {
+            base.depth
+        }
         ExprKind::Interpolation(_, values) | ExprKind::Tuple(values) => {
             highest(values.iter().map(|value| value.depth))
         }
@@ -461,7 +506,7 @@ fn expr_height(kind: &ExprKind) -> u32 {
         ExprKind::Match(value) => match_height(value),
         ExprKind::Int(_)
         | ExprKind::Duration(_)
-        | ExprKind::Float(_)
+        | ExprKind::Float(..)
         | ExprKind::Bool(_)
         | ExprKind::Text(_)
         | ExprKind::Bytes(_)

@@ -1,4 +1,4 @@
-//! Tells the statements `attempt` and `fail`, the declarations `migration` and `reliable mailbox`, and the steps of tests from names
+//! Tells the statements `attempt` and `fail`, the declarations `migration`, `type` and `reliable mailbox`, and the steps of tests from names
 //! that are spelt the same.
 //!
 //! The grammar does this for other words, but here the next token is not enough: `fail` alone is a statement inside an
@@ -32,6 +32,8 @@ enum Head {
 struct Level {
     content: Content,
     head: Head,
+    /// The head that an `if` or `match` inside it has interrupted.
+    suspended: Option<Head>,
     in_attempt: bool,
 }
 
@@ -41,6 +43,7 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
     let mut level = Level {
         content: Content::Declarations,
         head: Head::None,
+        suspended: None,
         in_attempt: false,
     };
     let mut before = Token::Separator;
@@ -69,6 +72,15 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
                 Token::Reliable
             }
             Token::Lower("setup") if outer.is_empty() && before == Token::Separator => Token::Setup,
+            Token::Lower("type")
+                if outer.is_empty()
+                    && before == Token::Separator
+                    && matches!(ahead(1), Some(Token::Upper(_))) =>
+            {
+                Token::Type
+            }
+            Token::If if before.is_operator() => Token::OperandIf,
+            Token::Match if before.is_operator() => Token::OperandMatch,
             Token::Lower("error") if before == Token::Expect => Token::Error,
             Token::Lower("skip")
                 if may_begin_step
@@ -154,6 +166,9 @@ impl Level {
 
     /// The level inside a bracket that opens here.
     fn open(&mut self, before: Token, bracket: Token) -> Level {
+        if before == Token::RightBrace && self.head == Head::None {
+            self.head = self.suspended.take().unwrap_or(Head::None);
+        }
         let content = match (bracket, self.head, before) {
             (Token::LeftBrace, Head::Of(content), _) => {
                 self.head = Head::None;
@@ -166,22 +181,29 @@ impl Level {
         Level {
             content,
             head: Head::None,
+            suspended: None,
             in_attempt: self.in_attempt || before == Token::Attempt,
         }
     }
 
     /// Notes where heads begin and end.
     fn follow(&mut self, before: Token, token: Token) {
+        if matches!(token, Token::OperandIf | Token::OperandMatch) && self.head != Head::None {
+            self.suspended = Some(self.head);
+        } else if before == Token::RightBrace && token != Token::Else && self.head == Head::None {
+            self.head = self.suspended.take().unwrap_or(Head::None);
+        }
         let body = Head::Of(Content::Statements);
         let begins_item = self.content == Content::Declarations && before == Token::Separator;
         self.head = match (token, self.head) {
-            (Token::If | Token::While | Token::For, _) | (Token::Assign, Head::Pattern) => body,
+            (Token::If | Token::OperandIf | Token::While | Token::For, _)
+            | (Token::Assign, Head::Pattern) => body,
             (Token::On | Token::Migration | Token::Test | Token::Fn | Token::Proc, _)
                 if begins_item =>
             {
                 body
             }
-            (Token::Match, _) => Head::Of(Content::Arms),
+            (Token::Match | Token::OperandMatch, _) => Head::Of(Content::Arms),
             (Token::Let, Head::Of(_)) => Head::Pattern,
             (Token::FatArrow | Token::Separator, _) => Head::None,
             (_, head) => head,

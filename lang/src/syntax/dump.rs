@@ -31,6 +31,7 @@ pub fn dump_tokens(source: &SourceFile) -> String {
             | Token::TextOpen(_)
             | Token::TextMiddle(_)
             | Token::TextClose(_)
+            | Token::Format(_)
             | Token::Bytes(_) => write!(out, " literal:{text}"),
             Token::Bad => write!(out, " bad:{text}"),
             _ => write!(out, " {text}"),

@@ -12,9 +12,6 @@ pub(super) struct Foreign {
     pub(super) error: Diagnostic,
 }
 
-/// How far the end of a text is looked for after a quote in its braces.
-const MAX_NESTED_BYTES: usize = 200;
-
 /// What begins at `start`, where the lexer has found a token that ends at `end`.
 pub(super) fn foreign(text: &str, start: usize, end: usize) -> Option<Foreign> {
     let (token, rest) = (&text[start..end], &text[start..]);
@@ -48,9 +45,8 @@ pub(super) fn foreign(text: &str, start: usize, end: usize) -> Option<Foreign> {
                 ("triple quotes", hint),
             )
         }
-        _ if token.starts_with('"') && token.contains('{') => {
-            let length = nested_length(rest, token.len() + MAX_NESTED_BYTES)
-                .filter(|length| *length > token.len())?;
+        _ if token.len() > 1 && token.starts_with('"') && token.ends_with('"') => {
+            let length = super::quoted::nested(rest, token.len())?.length;
             found(
                 length,
                 token.len() - 1,
@@ -60,27 +56,4 @@ pub(super) fn foreign(text: &str, start: usize, end: usize) -> Option<Foreign> {
         }
         _ => return None,
     })
-}
-
-/// The length of the text literal at the start of `rest`, if quotes inside its braces do not end it.
-fn nested_length(rest: &str, limit: usize) -> Option<usize> {
-    let bytes = &rest.as_bytes()[..limit.min(rest.len())];
-    let (mut at, mut depth) = (1, 0u32);
-    loop {
-        match *bytes.get(at)? {
-            b'\n' => return None,
-            b'\\' => at += 1,
-            b'{' if depth == 0 && bytes.get(at + 1) == Some(&b'{') => at += 1,
-            b'{' => depth += 1,
-            b'}' => depth = depth.saturating_sub(1),
-            b'"' if depth == 0 => return Some(at + 1),
-            // An inner text, whose braces do not count.
-            b'"' => at += 1 + bytes[at + 1..].iter().position(|it| b"\"\n".contains(it))?,
-            _ => {}
-        }
-        if bytes.get(at) == Some(&b'\n') {
-            return None;
-        }
-        at += 1;
-    }
 }

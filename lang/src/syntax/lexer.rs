@@ -6,14 +6,13 @@
 //! missing ones are put in, so that the parser can go on.
 
 use std::collections::BTreeMap;
-use std::ops::Range;
 
 use logos::Logos;
 
 use super::ast::MAX_TREE_DEPTH;
-use super::contextual;
 use super::foreign::foreign;
 use super::token::{Spanned, Token};
+use super::{contextual, quoted};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 
@@ -144,37 +143,8 @@ fn scan<'s>(text: &'s str, lexed: &mut Lexed<'s>) -> Vec<Spanned<'s>> {
     tokens
 }
 
-/// Where the values of a text literal stand: the ranges between single braces. What has no end is
-/// left to who reads the literal.
-fn values_in(text: &str) -> Vec<Range<usize>> {
-    let bytes = text.as_bytes();
-    let mut found = Vec::new();
-    let mut at = 1;
-    while at < bytes.len() {
-        match bytes[at] {
-            b'\\' => at += 2,
-            b'{' if bytes.get(at + 1) == Some(&b'{') => at += 2,
-            b'{' => {
-                let mut depth = 0;
-                let end = bytes[at..].iter().position(|byte| {
-                    depth += i32::from(*byte == b'{') - i32::from(*byte == b'}');
-                    depth == 0
-                });
-                let Some(length) = end else { return found };
-                if text[at + 1..at + length].trim().is_empty() {
-                    return found;
-                }
-                found.push(at + 1..at + length);
-                at += length + 1;
-            }
-            _ => at += 1,
-        }
-    }
-    found
-}
-
 fn has_values(text: &str) -> bool {
-    text.contains('{') && !values_in(text).is_empty()
+    text.contains('{') && !quoted::values(text).is_empty()
 }
 
 /// The tokens of a text literal with values, which stands at `start`.
@@ -185,7 +155,7 @@ fn interpolated<'s>(
     lexed: &mut Lexed<'s>,
 ) {
     let mut done = 0;
-    for value in values_in(text) {
+    for quoted::Inserted { code: value, end } in quoted::values(text) {
         let part = &text[done..value.start];
         let token = if done == 0 {
             Token::TextOpen(part)
@@ -204,7 +174,14 @@ fn interpolated<'s>(
             diagnostic.span.end += offset;
             lexed.diagnostics.push(diagnostic);
         }
-        done = value.end;
+        if value.end < end {
+            tokens.push((
+                start + value.end,
+                Token::Format(&text[value.end..end]),
+                start + end,
+            ));
+        }
+        done = end;
     }
     tokens.push((
         start + done,

@@ -21,9 +21,11 @@ pub(crate) fn integer(text: &str) -> Result<u64, Problem> {
         start: 0,
         end: text.len(),
     };
-    let (digits, radix) = match text.strip_prefix("0x") {
-        Some(digits) => (digits, 16),
-        None => (text, 10),
+    let (digits, radix) = match text.split_at_checked(2) {
+        Some(("0x", digits)) => (digits, 16),
+        Some(("0o", digits)) => (digits, 8),
+        Some(("0b", digits)) => (digits, 2),
+        _ => (text, 10),
     };
     let digits: String = digits.chars().filter(|&c| c != '_').collect();
     if digits.is_empty() || !digits.chars().all(|c| c.is_digit(radix)) {
@@ -50,16 +52,11 @@ pub(crate) fn is_float(text: &str) -> bool {
 /// The nearest `float` to a number with a fraction or an exponent.
 pub(crate) fn float(text: &str) -> Result<Float, Problem> {
     let digits = text.replace('_', "");
-    let unit = text.trim_start_matches(|c: char| !c.is_ascii_alphabetic());
     let (code, message) = match Float::parse(&digits) {
         Some(number) => return Ok(number),
         None if digits.parse::<f64>().is_ok() => (
             &codes::NUMBER_TOO_LARGE,
             format!("`{text}` is too large for `float`"),
-        ),
-        None if UNITS.iter().any(|known| known.0 == unit) => (
-            &codes::BAD_NUMBER,
-            "a duration is a whole number; use a smaller unit, as in `1500ms`".to_string(),
         ),
         None => (
             &codes::BAD_NUMBER,
@@ -101,25 +98,61 @@ const UNITS: [(&str, u64); 6] = [
     ("d", 86_400_000_000),
 ];
 
-/// The microseconds of a duration, at most 2^63; `None` if the text has no suffix of one.
+/// The microseconds of a duration such as `50ms`, `1h30m` or `1.5s`, at most 2^63; `None` if the text is not made of numbers with units.
 pub(crate) fn duration(text: &str) -> Option<Result<u64, Problem>> {
-    let digits_end = text.find(|c: char| !c.is_ascii_digit() && c != '_')?;
-    let (digits, suffix) = text.split_at(digits_end);
-    let micros = UNITS.iter().find(|unit| unit.0 == suffix)?.1;
-    let too_large = || Problem {
-        code: &codes::NUMBER_TOO_LARGE,
-        message: format!("`{text}` is too large for `duration`"),
+    let problem = |code, message: String| Problem {
+        code,
+        message,
         start: 0,
         end: text.len(),
     };
-    let value = integer(digits)
-        .ok()
-        .and_then(|count| count.checked_mul(micros));
-    Some(
-        value
-            .filter(|&value| value <= 1 << 63)
-            .ok_or_else(too_large),
-    )
+    let (mut rest, mut total) = (text, Some(0u128));
+    let mut previous_unit = u64::MAX;
+    while !rest.is_empty() {
+        let (number, after) = rest.split_at(rest.find(|c: char| c.is_ascii_alphabetic())?);
+        let (suffix, after) = after.split_at(
+            after
+                .find(|c: char| c.is_ascii_digit())
+                .unwrap_or(after.len()),
+        );
+        let unit = UNITS
+            .iter()
+            .find(|unit| unit.0 == suffix && !number.is_empty())?
+            .1;
+        if unit >= previous_unit {
+            return Some(Err(problem(
+                &codes::BAD_NUMBER,
+                format!("the units of `{text}` must go from large to small"),
+            )));
+        }
+        let number = number.replace('_', "");
+        let (whole, fraction) = number.split_once('.').unwrap_or((&number, ""));
+        let scaled = [whole, fraction]
+            .concat()
+            .parse::<u128>()
+            .ok()
+            .and_then(|count| count.checked_mul(unit.into()));
+        let scaled = scaled.zip(10u128.checked_pow(fraction.len() as u32));
+        if scaled.is_some_and(|(scaled, scale)| !scaled.is_multiple_of(scale)) {
+            return Some(Err(problem(
+                &codes::BAD_NUMBER,
+                format!("`{text}` is not a whole number of microseconds"),
+            )));
+        }
+        total = total
+            .zip(scaled)
+            .and_then(|(total, (scaled, scale))| total.checked_add(scaled / scale));
+        (rest, previous_unit) = (after, unit);
+    }
+    let micros = total
+        .filter(|micros| *micros <= 1 << 63)
+        .map(|micros| micros as u64);
+    Some(micros.ok_or_else(|| {
+        problem(
+            &codes::NUMBER_TOO_LARGE,
+            format!("`{text}` is too large for `duration`"),
+        )
+    }))
 }
 
 /// The value of a text literal, quotes included in `token`.

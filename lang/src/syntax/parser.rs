@@ -47,11 +47,16 @@ impl Parsed {
 
 /// Reads a source file.
 pub fn parse(source: &SourceFile) -> Parsed {
-    parse_part(source, 0..source.text.len())
+    parse_part(source, 0..source.text.len(), &[])
 }
 
-/// Reads a file that stands at these bytes of the text; places are those of the whole text.
-pub(crate) fn parse_part(source: &SourceFile, part: Range<usize>) -> Parsed {
+/// Reads a file that stands at these bytes of the text; places are those of the whole text. `renamed` has pairs of a type's written name
+/// and the name that it gets in the tree.
+pub(crate) fn parse_part(
+    source: &SourceFile,
+    part: Range<usize>,
+    renamed: &[(String, String)],
+) -> Parsed {
     let text = source.text.get(part.clone()).unwrap_or("");
     if text.len() > MAX_SOURCE_BYTES {
         let size = text.len();
@@ -71,6 +76,7 @@ pub(crate) fn parse_part(source: &SourceFile, part: Range<usize>) -> Parsed {
     }
     let found = std::mem::take(&mut lexed.diagnostics);
     let mut builder = Builder::new(source, &lexed, found);
+    builder.renamed = renamed;
     let tokens = lexed
         .tokens
         .iter()

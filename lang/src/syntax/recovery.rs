@@ -7,7 +7,7 @@ use lalrpop_util::ParseError;
 
 use super::builder::{Builder, Skipped};
 use super::token::Token;
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, MAX_DIAGNOSTICS, codes, phrases};
 use crate::source::{Lines, Span};
 
 impl<'s> Builder<'s> {
@@ -37,6 +37,8 @@ impl<'s> Builder<'s> {
             return; // The lexer has reported it.
         }
         let mut expected: Vec<&str> = expected.iter().map(|name| name.trim_matches('"')).collect();
+        // These stand for tokens that the list has anyway.
+        expected.retain(|name| !["operand-if", "operand-match", "format"].contains(name));
         if expected == ["("]
             && let Some((variant, at)) = self.small_variant(span)
         {
@@ -120,10 +122,40 @@ impl<'s> Builder<'s> {
         rest.any(|token| matches!(token, Token::LeftBrace | Token::RightBrace))
     }
 
-    /// Keeps the errors that are no mere consequences: after one from which only
-    /// the next declaration could save the parser, none before that declaration;
-    /// none after an unbalanced bracket, or after an error before a brace on the same
-    /// line, within the same declaration; one on a line.
+    /// Whether a place is inside brackets that hold no statements, such as the arms of a `match` or the fields of a literal. The parser
+    /// goes on with a statement after an error, and so misreads the rest.
+    fn is_outside_statements(&self, at: u32) -> bool {
+        use Token::*;
+        let tokens = &self.lexed.tokens;
+        let before = &tokens[..tokens.partition_point(|token| token.0 < at as usize)];
+        let start = self
+            .lexed
+            .item_starts
+            .iter()
+            .rfind(|start| **start <= at as usize);
+        let first = before.partition_point(|token| Some(&token.0) < start);
+        let (mut open, mut is_in_match, mut last) = (Vec::new(), false, Separator);
+        for (_, token, _) in &before[first..] {
+            let is_literal = matches!(
+                last,
+                Upper(_) | Assign | Colon | Comma | LeftParen | LeftBracket
+            );
+            match token {
+                Match | OperandMatch => is_in_match = true,
+                LeftBrace => {
+                    open.push(std::mem::take(&mut is_in_match) || is_literal && !open.is_empty())
+                }
+                _ if token.closer().is_some() => open.push(false),
+                _ if token.is_closer() => _ = open.pop(),
+                _ => {}
+            }
+            last = *token;
+        }
+        open.contains(&true)
+    }
+
+    /// Keeps the errors that are no mere consequences: at most one on a line, and none in the rest of a declaration in which the parser
+    /// may have lost its way.
     pub(crate) fn report_syntax(&mut self) {
         // Finding the lines takes a pass over all files of the program.
         if self.syntax.is_empty() {
@@ -141,6 +173,7 @@ impl<'s> Builder<'s> {
             .filter(|diagnostic| diagnostic.code == &codes::UNBALANCED)
             .map(|diagnostic| chunk(diagnostic.span))
             .collect();
+        let has_unbalanced = !spoilt.is_empty();
         // What cannot be a token makes nonsense of what follows it.
         let bad = self.diagnostics.iter();
         let bad: Vec<Span> = bad
@@ -157,16 +190,29 @@ impl<'s> Builder<'s> {
         for (skipped, diagnostic) in &self.syntax {
             let at = chunk(diagnostic.span);
             let line = lines.line(diagnostic.span.start);
-            if spoilt.contains(&at) || follows_bad(diagnostic.span) || line == last_line {
+            // The brackets that a declaration leaves open are closed where the next one starts.
+            let just_before = chunk(Span {
+                start: diagnostic.span.start.saturating_sub(1),
+                ..diagnostic.span
+            });
+            if spoilt.contains(&at)
+                || spoilt.contains(&just_before) && has_unbalanced
+                || follows_bad(diagnostic.span)
+                || line == last_line
+            {
                 continue;
             }
             last_line = line;
             if *skipped == Skipped::Declaration
                 || self.meets_brace(diagnostic.span.start, line, &lines)
+                || self.is_outside_statements(diagnostic.span.start)
             {
                 spoilt.insert(at);
             }
             kept.push(diagnostic.clone());
+            if kept.len() > MAX_DIAGNOSTICS {
+                break;
+            }
         }
         self.diagnostics.extend(kept);
     }

@@ -44,7 +44,7 @@ pub(crate) enum Token<'s> {
     #[regex(r"b'([^'\\\n]|\\[^\n])*'", |lex| lex.slice())]
     Number(&'s str),
     /// A text literal with its quotes.
-    #[regex(r#""([^"\\\n]|\\[^\n])*""#, |lex| lex.slice())]
+    #[regex(r#""([^"\\\n]|\\[^\n])*""#, text)]
     Text(&'s str),
     /// A bytes literal with its `b` and quotes.
     #[regex(r#"b"([^"\\\n]|\\[^\n])*""#, |lex| lex.slice())]
@@ -55,6 +55,8 @@ pub(crate) enum Token<'s> {
     TextMiddle(&'s str),
     /// The part of a text literal from the last `}` up to its quote.
     TextClose(&'s str),
+    /// The format after a value in a text, with its colon.
+    Format(&'s str),
     /// Characters that no token begins with.
     Bad,
 
@@ -144,6 +146,11 @@ pub(crate) enum Token<'s> {
     /// These two are names, until `contextual.rs` finds them at the start of a declaration.
     Migration,
     Reliable,
+    /// Likewise `type`.
+    Type,
+    /// `if` and `match` after an operator, where they are its operand.
+    OperandIf,
+    OperandMatch,
     /// Likewise `setup`, and `error` after `expect`.
     Setup,
     Error,
@@ -196,6 +203,8 @@ pub(crate) enum Token<'s> {
     Dot,
     #[token("..")]
     DotDot,
+    #[token("..=")]
+    DotDotEqual,
     #[token("=>")]
     FatArrow,
     #[token("->")]
@@ -236,7 +245,39 @@ pub(crate) enum Token<'s> {
     Percent,
 }
 
+/// Extends a text literal beyond the quotes between its braces.
+fn text<'s>(lexer: &mut logos::Lexer<'s, Token<'s>>) -> &'s str {
+    let span = lexer.span();
+    if let Some(nested) = super::quoted::nested(&lexer.source()[span.start..], span.len())
+        .filter(|nested| !nested.is_ambiguous)
+    {
+        lexer.bump(nested.length - span.len());
+    }
+    lexer.slice()
+}
+
 impl Token<'_> {
+    /// Whether an operand must follow this token.
+    pub(crate) fn is_operator(self) -> bool {
+        use Token::*;
+        matches!(
+            self,
+            Plus | Minus
+                | Star
+                | Slash
+                | Percent
+                | Equal
+                | NotEqual
+                | Less
+                | LessEqual
+                | Greater
+                | GreaterEqual
+                | And
+                | Or
+                | Not
+        )
+    }
+
     /// Whether a newline after this token ends nothing.
     pub(crate) fn continues_after(self) -> bool {
         use Token::*;
@@ -250,6 +291,7 @@ impl Token<'_> {
                 | Colon
                 | Dot
                 | DotDot
+                | DotDotEqual
                 | FatArrow
                 | Arrow
                 | Assign
@@ -339,6 +381,7 @@ impl Token<'_> {
             Token::Record | Token::Message | Token::Enum => matches!(next, Some(Token::Upper(_))),
             Token::On => matches!(next, Some(Token::Upper(_) | Token::Start | Token::Timer)),
             Token::Lower("migration") => matches!(next, Some(Token::Number(_))),
+            Token::Lower("type") => matches!(next, Some(Token::Upper(_))),
             Token::Lower("setup") => matches!(next, Some(Token::Lower(_))),
             Token::State => next == Some(Token::LeftBrace),
             Token::Invariant | Token::Test => matches!(next, Some(Token::Text(_))),

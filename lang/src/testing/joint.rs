@@ -95,6 +95,7 @@ fn added_names(file: &Program) -> Option<Vec<&str>> {
             | ItemKind::Setup(_) => {}
             ItemKind::Record(it) | ItemKind::Message(it) => names.push(it.name.text.as_str()),
             ItemKind::Enum(it) => names.push(&it.name.text),
+            ItemKind::Alias(it) => names.push(&it.name.text),
             ItemKind::Handler(handler) => match &handler.event {
                 Event::Message(messages) => handled.extend(messages),
                 _ => return None,

@@ -487,6 +487,20 @@ pub(crate) struct Clause {
     pub(crate) condition: Option<Box<Expr>>,
 }
 
+impl Clause {
+    /// A clause without variables and without a condition.
+    pub(crate) fn over(source: Source) -> Clause {
+        Clause {
+            key: None,
+            value: None,
+            source,
+            window: Window::default(),
+            parts: Vec::new(),
+            condition: None,
+        }
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) struct Expr {
     pub(crate) kind: ExprKind,

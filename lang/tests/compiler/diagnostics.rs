@@ -110,6 +110,11 @@ fn cases() -> Vec<(&'static str, String)> {
             on("let old = votes; votes.remove(m.n); total = old.len()"),
         ),
         ("W0007", on("var vote = votes[m.n]\n    vote.ballot += 1")),
+        ("E0009", on("let t = \"{total:5d}\"")),
+        ("W0012", on("var vote = votes[m.n]\n    vote.ballot += 1\n    votes[m.n].ballot += 2\n    votes[m.n] = vote")),
+        ("W0013", "fn f(var xs: list<int>) { for i, x in xs { if x > 0 { xs.remove(i) } } }\n".to_string()),
+        ("W0014", on("total = {1: 2, 1: 3}.len()")),
+        ("W0015", on("total = m.n / 0")),
         ("E0320", "migration 0 first {}\n".to_string()),
         ("E0321", "message Done status 204 {}\n".to_string()),
         ("W0020", "state { n: int = 0 }\non upgrade { n *= 100 }\n".to_string()),
@@ -362,7 +367,7 @@ fn what_is_no_collection_is_not_gone_through_or_indexed() {
     says("E0206", "takes one name", &on("for a_, b_ in s { n = 1 }"));
     says(
         "E0200",
-        "`int`, `float` or `duration`",
+        "a number or a `duration`",
         &on("n = sum(x for x in s)"),
     );
     says("E0200", "expected `bool`", &on("if all(xs) { }"));

@@ -2,6 +2,7 @@
 
 use pasc_cluster::Plan;
 use pasc_core::identity::Identity;
+use pasc_core::node::former_mark;
 use pasc_core::options::SavedOptions;
 use pasc_core::recovery::{saved_contents, saved_identity, saved_processes};
 use pasc_host::control::Control;
@@ -52,13 +53,19 @@ impl Stored {
                     _ => None,
                 }));
         }
-        // A member that has joined later is missing from the options of the others.
+        // The options lack a member that has joined later, and may have an address that a member has left.
         for item in items(state, module::PEERS) {
             if let Item::Element(Value::Text(line)) = item
                 && let [node, place, ..] = Vec::from_iter(line.split(' '))[..]
             {
                 let places = &mut self.options.places;
-                places.entry(node.to_owned()).or_insert(place.to_owned());
+                let is_left = |listed: &String| {
+                    line.split(' ')
+                        .any(|word| word == former_mark(node, listed))
+                };
+                if places.get(node).is_none_or(is_left) {
+                    places.insert(node.to_owned(), place.to_owned());
+                }
             }
         }
     }

@@ -3,6 +3,7 @@
 use pasc_traces::json;
 use pasc_vm::Program;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
+use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Field, Type, TypeId, Variant};
 use serde_json::{Map, Value as Json, json};
 use std::collections::HashMap;
@@ -61,6 +62,9 @@ impl<'p> Schemas<'p> {
             }
             _ if self.is_open && json::is_decimal(types, found) => {
                 json!({ "type": ["number", "string"], "format": "decimal" })
+            }
+            _ if json::is_decimal(types, found) && Marks::quotes_decimals(types) => {
+                json!({ "type": "string", "format": "decimal" })
             }
             Type::Int | Type::Duration if self.quotes_integers => {
                 json!({ "type": "string", "format": "int64", "pattern": "^(0|-?[1-9][0-9]{0,18})$" })

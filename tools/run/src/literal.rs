@@ -1,6 +1,7 @@
 //! Writes values as source code that the compiler reads back.
 
 use pasc_vm::Value;
+use pasc_vm::program::decimal::is_decimal;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 const UNITS: [(&str, i64); 5] = [
@@ -38,7 +39,9 @@ pub(crate) fn literal(types: &TypeTable, ty: TypeId, value: &Value) -> String {
             "({})",
             joined(fields.zip(parts).map(|(field, it)| of(field.ty, it)))
         ),
-        (Some(Type::Record { name, .. }), Value::Record(parts)) if !parts.is_empty() => {
+        (Some(record @ Type::Record { name, .. }), Value::Record(parts))
+            if !parts.is_empty() && !is_decimal(types, record) =>
+        {
             let parts = fields
                 .zip(parts)
                 .map(|(field, it)| format!("{}: {}", field.name, of(field.ty, it)));

@@ -1,7 +1,7 @@
 //! Runtime errors of handlers, and reasons to refuse an input. Two tables.
 //!
 //! After a runtime error the state is unchanged, nothing was sent and the process continues. After a
-//! refusal no handler has run.
+//! refusal no handler has run. Programs can read the text of a runtime error, and replicas must agree on it, so it never changes.
 
 use super::trap::{Trap, TrapKind};
 use std::num::NonZeroU64;

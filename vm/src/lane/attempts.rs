@@ -136,6 +136,11 @@ impl Lane {
             // Control came here without an error.
             return Err(Trap::ControlFlow.into());
         }
+        // An assertion has noted its own reason.
+        let kind = ErrorCode::ALL.iter().find(|kind| **kind as u8 == code);
+        if let Some(kind) = kind.filter(|kind| **kind != ErrorCode::Assertion) {
+            self.work.note_reason(kind.text().as_bytes());
+        }
         self.work.error_place = ErrorPlace::default();
         let state_words = self.constants.limits.state_words;
         let to = self

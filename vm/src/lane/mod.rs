@@ -337,6 +337,7 @@ impl Lane {
         self.work.borders = 0;
         self.noted = NOTHING;
         self.work.error_place = ErrorPlace::default();
+        self.work.reason.clear();
         self.work.instances.end_message();
     }
 
@@ -363,6 +364,7 @@ impl Lane {
         touch(&self.work.attempts);
         touch(&self.noted);
         touch(&self.work.error_place);
+        touch(&self.work.reason);
     }
 
     /// Which message the lane is at.

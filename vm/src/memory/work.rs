@@ -42,6 +42,8 @@ pub(crate) struct Work {
     pub(crate) attempts: Vec<u64>,
     /// Where the handler met an error, if it did.
     pub(crate) error_place: ErrorPlace,
+    /// Why the last attempt of this message failed.
+    pub(crate) reason: Vec<u8>,
     /// Whether memory must be used exactly as in `f147907`; see `Program::keeps_released_layout`.
     pub(crate) keeps_released_layout: bool,
     pub(crate) instances: Instances,
@@ -64,9 +66,17 @@ impl Work {
             borders: 0,
             attempts: Vec::new(),
             error_place: ErrorPlace::default(),
+            reason: Vec::new(),
             keeps_released_layout: false,
             instances: Instances::default(),
         }
+    }
+
+    pub(crate) fn note_reason(&mut self, reason: &[u8]) {
+        touch(&self.reason);
+        self.reason.clear();
+        self.reason.extend_from_slice(reason);
+        touch(self.reason.as_slice());
     }
 
     /// Gives the lane this many steps, whatever it had left.

@@ -71,6 +71,7 @@ fn copy_work(this: &mut Work, that: &Work) {
         borders,
         attempts,
         error_place,
+        reason,
         instances,
     } = this;
     let (calls, other) = (&mut local.calls, &that.local.calls);
@@ -102,6 +103,7 @@ fn copy_work(this: &mut Work, that: &Work) {
     *borders = that.borders;
     attempts.clone_from(&that.attempts);
     *error_place = that.error_place;
+    reason.clone_from(&that.reason);
     instances.end_message();
 }
 

@@ -102,6 +102,7 @@ impl Visit for Work {
             borders,
             attempts,
             error_place,
+            reason,
             // Only faults at the processor level reach this constant, and the inside of an extension.
             keeps_released_layout: _,
             instances: _,
@@ -109,6 +110,8 @@ impl Visit for Work {
         local.visit(v);
         v.slice("attempts", attempts);
         v.length("attempts.length", attempts, 0);
+        v.slice("reason", reason);
+        v.length("reason.length", reason, 0);
         delta.visit(v);
         v.scalar("fuel", &mut fuel.marked);
         v.scalar("fuel.excess", &mut fuel.excess);

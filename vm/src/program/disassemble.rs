@@ -62,7 +62,7 @@ impl<'p> Listing<'p> {
             let default = param
                 .default
                 .as_ref()
-                .map(|value| value.display(types, param.ty));
+                .map(|value| value.display_fields(types, param.ty));
             let default = default.map_or(String::new(), |value| format!(" = {value}"));
             let (at, ty) = (program.param_offset(index).0, types.name(param.ty));
             self.line(&format!("  @{at:<5} {}: {ty}{default}", param.name));
@@ -72,7 +72,10 @@ impl<'p> Listing<'p> {
         }
         for (field, default) in program.prebuilt() {
             let at = program.param_offset(default.field as usize).0;
-            let (ty, value) = (types.name(field.ty), default.value.display(types, field.ty));
+            let (ty, value) = (
+                types.name(field.ty),
+                default.value.display_fields(types, field.ty),
+            );
             self.line(&format!("  @{at:<5} {}: {ty} = {value}", field.name));
         }
         if !program.constants.is_empty() {

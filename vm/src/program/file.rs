@@ -10,14 +10,18 @@
 //! A file that reads without an error may still hold a program that no compiler made;
 //! [`crate::program::verify`] judges that.
 
+use super::marks::Marks;
+use super::natives::Native;
+use super::packing::Form;
 use super::{Program, released};
 
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
 pub const VERSION: u32 = 8;
-/// The latest version for a program without open messages. Earlier releases would mistake that mark for a mailbox.
-const WITHOUT_OPEN: u32 = 7;
+/// The latest version for a program that uses only what 0.1.2 has. That release must refuse all others; for example, it would mistake the
+/// mark of an open message for a mailbox.
+const RELEASED: u32 = 7;
 /// A program without prebuilt constants, migrations or messages in `assert` keeps this version. The members of a service write
 /// their program into their state, so members of different releases must write the same bytes.
 const PREVIOUS: u32 = 6;
@@ -67,13 +71,13 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let tables = postcard::to_stdvec(program).map_err(|_| FileError::Tables)?;
     let mut bytes = Vec::with_capacity(tables.len() + 12);
     bytes.extend(MAGIC);
-    let is_recent = program.calls(super::natives::Native::FailWith)
+    let is_recent = program.calls(Native::FailWith)
         || program.prebuilt().next().is_some()
         || program.migrations_record().is_some();
-    let version = if !super::marks::Marks::of(program).open.is_empty() {
+    let version = if needs_latest_version(program) {
         VERSION
     } else if is_recent {
-        WITHOUT_OPEN
+        RELEASED
     } else {
         PREVIOUS
     };
@@ -85,6 +89,18 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     } else {
         Ok(bytes)
     }
+}
+
+fn needs_latest_version(program: &Program) -> bool {
+    let marks = Marks::of(program);
+    let mut natives = program
+        .native_calls()
+        .filter_map(|(_, id)| Native::from_number(id.0));
+    let mut parts = program.packings.iter().flat_map(|packing| &packing.parts);
+    !marks.open.is_empty()
+        || marks.quotes_decimals
+        || natives.any(Native::is_after_format_7)
+        || parts.any(|part| matches!(part.form, Form::Int(number) if number.is_float()))
 }
 
 /// The program in a file, also in one from an earlier release.

@@ -3,6 +3,7 @@
 //! The machine itself never handles these; it works on words. [`crate::codec::wire`] turns them into the
 //! bytes of a frame and back.
 
+use super::decimal::{Decimal, is_decimal};
 use super::float::Float;
 use super::types::{MAX_TYPE_DEPTH, Type, TypeId, TypeTable};
 use serde::{Deserialize, Serialize};
@@ -114,11 +115,18 @@ impl Value {
     /// The value as it is written in source, for example `Vote { ballot: 7, value: b"x" }`.
     pub fn display(&self, types: &TypeTable, ty: TypeId) -> String {
         let mut out = String::new();
-        self.write(types, ty, &mut out);
+        self.write(types, ty, &mut out, Decimals::AsNumbers);
         out
     }
 
-    fn write(&self, types: &TypeTable, ty: TypeId, out: &mut String) {
+    /// Like [`Value::display`], but with the fields of each `Decimal`, as the listings of earlier releases have them.
+    pub(crate) fn display_fields(&self, types: &TypeTable, ty: TypeId) -> String {
+        let mut out = String::new();
+        self.write(types, ty, &mut out, Decimals::AsRecords);
+        out
+    }
+
+    fn write(&self, types: &TypeTable, ty: TypeId, out: &mut String, decimals: Decimals) {
         // Writing to a String cannot fail.
         let _ = match self {
             Value::Int(value) => write!(out, "{value}"),
@@ -138,7 +146,7 @@ impl Value {
                 out.push_str(ends[0]);
                 for (index, item) in items.iter().enumerate() {
                     out.push_str(if index == 0 { "" } else { ", " });
-                    item.write(types, element, out);
+                    item.write(types, element, out, decimals);
                 }
                 out.push_str(ends[1]);
                 Ok(())
@@ -153,12 +161,19 @@ impl Value {
                 out.push('{');
                 for (index, (key, value)) in entries.iter().enumerate() {
                     out.push_str(if index == 0 { "" } else { ", " });
-                    key.write(types, inner.0, out);
+                    key.write(types, inner.0, out, decimals);
                     out.push_str(": ");
-                    value.write(types, inner.1, out);
+                    value.write(types, inner.1, out, decimals);
                 }
                 out.push('}');
                 Ok(())
+            }
+            Value::Record(_)
+                if decimals == Decimals::AsNumbers
+                    && types.get(ty).is_some_and(|ty| is_decimal(types, ty))
+                    && let Some(number) = Decimal::from_value(self) =>
+            {
+                write!(out, "{number}")
             }
             Value::Record(values) => {
                 out.push_str(&types.name(ty));
@@ -166,14 +181,14 @@ impl Value {
                     out.push_str(if index == 0 { " { " } else { ", " });
                     out.push_str(&field.name);
                     out.push_str(": ");
-                    value.write(types, field.ty, out);
+                    value.write(types, field.ty, out, decimals);
                 }
                 out.push_str(if values.is_empty() { " {}" } else { " }" });
                 Ok(())
             }
             Value::Tuple(values) => {
                 let elements = types.fields(ty).iter().map(|field| field.ty);
-                write_list(types, elements, values, out);
+                write_list(types, elements, values, out, decimals);
                 Ok(())
             }
             Value::Option(None) => {
@@ -186,7 +201,7 @@ impl Value {
                     _ => ty,
                 };
                 out.push_str("some(");
-                value.write(types, content, out);
+                value.write(types, content, out, decimals);
                 out.push(')');
                 Ok(())
             }
@@ -195,13 +210,19 @@ impl Value {
                 if let Some(variant) = types.variants(ty).get(*index as usize) {
                     out.push_str(&variant.name);
                     if !values.is_empty() {
-                        write_list(types, variant.fields.iter().copied(), values, out);
+                        write_list(types, variant.fields.iter().copied(), values, out, decimals);
                     }
                 }
                 Ok(())
             }
         };
     }
+}
+
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Decimals {
+    AsNumbers,
+    AsRecords,
 }
 
 fn empty_values(types: &TypeTable, of: &[TypeId]) -> Vec<Value> {
@@ -219,10 +240,11 @@ fn write_list(
     of: impl Iterator<Item = TypeId>,
     values: &[Value],
     out: &mut String,
+    decimals: Decimals,
 ) {
     for (index, (ty, value)) in of.zip(values).enumerate() {
         out.push_str(if index == 0 { "(" } else { ", " });
-        value.write(types, ty, out);
+        value.write(types, ty, out, decimals);
     }
     out.push(')');
 }

@@ -3,10 +3,11 @@
 //! [`Program`] cannot get further fields, so each mark is the name of a field in a record type of its own.
 
 use super::Program;
-use super::types::{Field, Type, TypeId};
+use super::types::{Field, Type, TypeId, TypeTable};
 use std::collections::{BTreeMap, BTreeSet};
 
 const RECORD: &str = "service marks";
+const QUOTED_DECIMALS: &str = "quoted 0 Decimal";
 
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
 pub struct Marks {
@@ -18,6 +19,8 @@ pub struct Marks {
     pub statuses: BTreeMap<String, u16>,
     /// The owners of reliable mailboxes, and how many letters each may have.
     pub mailboxes: BTreeMap<String, u64>,
+    /// Whether JSON has a `Decimal` as `"19.99"`, and not as a record.
+    pub quotes_decimals: bool,
 }
 
 impl Marks {
@@ -34,6 +37,7 @@ impl Marks {
             match kind {
                 "internal" => _ = marks.internal.insert(name),
                 "open" => _ = marks.open.insert(name),
+                "quoted" => marks.quotes_decimals = true,
                 "status" => _ = marks.statuses.insert(name, number as u16),
                 _ => _ = marks.mailboxes.insert(name, number),
             }
@@ -41,8 +45,21 @@ impl Marks {
         marks
     }
 
+    /// The field `quotes_decimals` of the program that has these types.
+    pub fn quotes_decimals(types: &TypeTable) -> bool {
+        let mut fields = Marks::record_in(types)
+            .into_iter()
+            .flat_map(|record| types.fields(record));
+        fields.any(|field| field.name == QUOTED_DECIMALS)
+    }
+
     pub(crate) fn record(program: &Program) -> Option<TypeId> {
-        (0..program.types.len() as u32).map(TypeId).find(|it| matches!(program.types.get(*it), Some(Type::Record { name, .. }) if name == RECORD))
+        Marks::record_in(&program.types)
+    }
+
+    fn record_in(types: &TypeTable) -> Option<TypeId> {
+        let is_record = |ty: &TypeId| matches!(types.get(*ty), Some(Type::Record { name, .. }) if name == RECORD);
+        (0..types.len() as u32).map(TypeId).find(is_record)
     }
 
     /// The type that holds them, if there are any. Its fields get the type `ty`.
@@ -64,6 +81,7 @@ impl Marks {
                 .chain(statuses)
                 .chain(mailboxes)
                 .chain(self.open.iter().map(|name| format!("open 0 {name}")))
+                .chain(self.quotes_decimals.then(|| QUOTED_DECIMALS.to_owned()))
                 .map(|name| Field { name, ty }),
         );
         (!fields.is_empty()).then(|| Type::Record {

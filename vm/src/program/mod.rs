@@ -8,6 +8,8 @@ pub mod assemble;
 pub(crate) mod conversion;
 #[doc(hidden)]
 pub mod debugging;
+#[doc(hidden)]
+pub mod decimal;
 pub mod disassemble;
 pub mod file;
 pub mod float;

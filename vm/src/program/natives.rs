@@ -41,9 +41,27 @@ macro_rules! native_table {
             51 CountedEnd(Bytes, Int, Int) -> Int = counted::counted_end, "the end of the counted string at an index, or -1 if no such string with this marker starts there";
             52 CountedAt(Bytes, Int) -> Bytes = counted::counted_at, "the data of the counted string at an index; fails if there is none";
             82 Remaining(Int) -> Int = usage::remaining, "how many instructions (0) or temporary bytes (1) the handler has left";
-            19 FailWith(Text) -> Int = number::fail_with, "always fails with this message, for an `assert` that does not hold";
+            19 FailWith(Text) -> Int = failure::fail_with, "always fails with this message, for an `assert` that does not hold";
             112 Reach(Int) -> Int = observed::reach, "tells a testing tool that the statement at this offset of the source is running";
             113 Show(Bytes, Bytes, Address) -> Int = observed::show, "passes the site, the value and the process of a `debug` statement to a testing tool";
+            20 FailureReason(Int) -> Text = failure::failure_reason, "why the last attempt failed: the message of its `assert`, or else the kind of error";
+            148 FloatToFixed(Float, Int) -> Text = float::float_to_fixed, "the number with 0 to 40 digits after the point";
+            149 FloatExp(Float) -> Float = math::float_exp, "e to the power of the number";
+            150 FloatLn(Float) -> Float = math::float_ln, "the natural logarithm; fails for a negative number";
+            151 FloatLog2(Float) -> Float = math::float_log2, "the logarithm to base 2; fails for a negative number";
+            152 FloatLog10(Float) -> Float = math::float_log10, "the logarithm to base 10; fails for a negative number";
+            153 FloatPow(Float, Float) -> Float = math::float_pow, "the first number to the power of the second; fails if it is NaN";
+            154 FloatSin(Float) -> Float = math::float_sin, "the sine of an angle in radians; fails for infinity";
+            155 FloatCos(Float) -> Float = math::float_cos, "the cosine of an angle in radians; fails for infinity";
+            156 FloatTan(Float) -> Float = math::float_tan, "the tangent of an angle in radians; fails for infinity";
+            157 FloatAsin(Float) -> Float = math::float_asin, "the arcsine; fails outside -1 to 1";
+            158 FloatAcos(Float) -> Float = math::float_acos, "the arccosine; fails outside -1 to 1";
+            159 FloatAtan(Float) -> Float = math::float_atan, "the arctangent";
+            160 FloatAtan2(Float, Float) -> Float = math::float_atan2, "the angle of the point with this y and x";
+            176 DecimalOperand(Int, Int, Int) -> Bytes = decimal::decimal_operand, "the left operand of a decimal operation: its two fields, and 8 times the places plus the rounding";
+            177 DecimalMul(Bytes, Int, Int) -> Bytes = decimal::decimal_mul, "the fields of the product of an operand and a decimal, in 16 little-endian bytes; empty if there is no result";
+            178 DecimalDiv(Bytes, Int, Int) -> Bytes = decimal::decimal_div, "like `decimal_mul`, but for the quotient";
+            179 DecimalRem(Bytes, Int, Int) -> Bytes = decimal::decimal_rem, "like `decimal_mul`, but for the remainder";
         }
     };
 }
@@ -71,7 +89,7 @@ macro_rules! released_rows {
             15 UnpackSignedBig(Bytes, Int, Int) -> Int = number::unpack_signed_big, "the signed big-endian number in a range of the bytes";
             16 UnpackSignedLittle(Bytes, Int, Int) -> Int = number::unpack_signed_little, "the signed little-endian number in a range of the bytes";
             17 ByteAt(Bytes, Int) -> Int = number::byte_at, "the byte at an index";
-            18 Fail(Int) -> Int = number::fail, "always fails, for an `assert` that does not hold";
+            18 Fail(Int) -> Int = failure::fail, "always fails, for an `assert` that does not hold";
 
             32 SliceBytes(Bytes, Int, Int) -> Bytes = string::slice_bytes, "the bytes from the first index up to, but not including, the second";
             33 SliceText(Text, Int, Int) -> Text = string::slice_text, "the text from the first byte index up to, but not including, the second";
@@ -174,6 +192,13 @@ macro_rules! natives {
     };
 }
 native_table!(natives);
+
+impl Native {
+    /// Whether 0.1.2 lacks it.
+    pub(crate) fn is_after_format_7(self) -> bool {
+        matches!(self as u32, 20 | 148..FIRST_EXTENSION)
+    }
+}
 
 pub mod released {
     //! The native functions of the release `f4d0b75`.

@@ -21,7 +21,7 @@ pub struct Packing {
 pub struct Part {
     /// The distance in words from the value.
     pub offset: u32,
-    /// The part is an option: a length of -1 stands for none.
+    /// The part is an option: a length of -1 stands for none, and so does a float that is NaN.
     pub optional: bool,
     /// What it is.
     pub form: Form,
@@ -47,7 +47,7 @@ pub enum Form {
 /// How a number lies in bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct Number {
-    /// How many, 1 to 8.
+    /// How many, 1 to 8. For a float, it is 64 plus 4 or 8.
     pub bytes: u8,
     /// Whether the first bit is a sign.
     pub signed: bool,
@@ -68,7 +68,42 @@ pub enum Length {
     Rest,
 }
 
+/// What [`Number::bytes`] has in addition for a float. [`Form`] is released, and cannot get a variant for it.
+const FLOAT: u8 = 64;
+
 impl Number {
+    /// An IEEE 754 number of 4 or 8 bytes.
+    #[doc(hidden)]
+    pub fn float(size: u8, little_endian: bool) -> Number {
+        Number {
+            bytes: FLOAT + size,
+            signed: true,
+            little_endian,
+        }
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn is_float(self) -> bool {
+        self.bytes & FLOAT != 0
+    }
+
+    /// How many bytes it takes.
+    #[doc(hidden)]
+    #[inline]
+    pub fn size(self) -> u8 {
+        self.bytes & !FLOAT
+    }
+
+    /// The integer of the same size.
+    #[inline]
+    pub(crate) fn integer(self) -> Number {
+        Number {
+            bytes: self.size(),
+            ..self
+        }
+    }
+
     /// How many bits of a word it does not use.
     #[inline]
     pub(crate) fn unused_bits(self) -> u32 {

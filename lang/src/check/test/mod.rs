@@ -13,8 +13,8 @@ use pasc_vm::Value;
 use pasc_vm::types::TypeId;
 
 use super::checker::{Checker, all};
-use super::modules::unqualified;
 use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::unqualified;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;

@@ -209,6 +209,8 @@ pub enum PatternKind {
     Record(Name, Vec<(Name, Pattern)>),
     /// A literal, possibly with a minus sign, or a constant of a module.
     Literal(Box<Expr>),
+    /// `from..to`, or with `..=` if the flag is set. One of the bounds may be missing.
+    Range(Option<Box<Expr>>, Option<Box<Expr>>, bool),
 }
 
 /// `Name { field: value, … }`, a record or a message.
@@ -242,8 +244,8 @@ pub enum ExprKind {
     Int(u64),
     /// `50ms` and its like, in microseconds up to 2^63.
     Duration(u64),
-    /// `0.5` or `1e-3`
-    Float(pasc_vm::Float),
+    /// `0.5` or `1e-3`: the nearest `float`, and the exact digits.
+    Float(pasc_vm::Float, String),
     /// `true` or `false`
     Bool(bool),
     /// `"…"`
@@ -252,6 +254,8 @@ pub enum ExprKind {
     Bytes(Vec<u8>),
     /// `"a {value} b"`: texts, one more than values, and values between them.
     Interpolation(Vec<String>, Vec<Expr>),
+    /// `value:format` between the braces of a text.
+    Formatted(Box<Expr>, Format),
     /// A name.
     Name(String),
     /// `(a, b)`
@@ -374,6 +378,8 @@ impl BinaryOperator {
 pub struct Attempt {
     /// What is undone if it fails.
     pub body: Block,
+    /// The name after `else`, for the text that says why it failed.
+    pub reason: Option<Name>,
     /// What runs after it failed.
     pub otherwise: Option<Block>,
 }
@@ -383,7 +389,7 @@ pub struct Attempt {
 pub enum Source {
     /// The elements or entries of a value.
     Values(Expr),
-    /// `from..to`: numbers from the first on, without the last.
+    /// `from..to`: numbers from the first on, without the last. The parser turns `from..=to` into `from..to + 1`.
     Range(Expr, Expr),
 }
 

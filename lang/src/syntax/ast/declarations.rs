@@ -33,6 +33,8 @@ pub enum ItemKind {
     Const(Variable),
     /// `enum Name { variants }`
     Enum(Enum),
+    /// `type Name = type`
+    Alias(Alias),
     /// `fn name(parameters) -> type { body }`, or with `proc`
     Function(Function),
     /// `record Name { fields }`
@@ -61,6 +63,18 @@ pub enum ItemKind {
     Error,
 }
 
+impl ItemKind {
+    /// The name of the record, message, enum or alias that it declares.
+    pub fn type_name(&self) -> Option<&Name> {
+        match self {
+            ItemKind::Record(declared) | ItemKind::Message(declared) => Some(&declared.name),
+            ItemKind::Enum(declared) => Some(&declared.name),
+            ItemKind::Alias(declared) => Some(&declared.name),
+            _ => None,
+        }
+    }
+}
+
 /// What a file uses of other files.
 #[derive(Clone, Debug)]
 pub enum Use {
@@ -68,6 +82,15 @@ pub enum Use {
     Library(Vec<Name>),
     /// A file, as its path is written.
     File(String),
+}
+
+/// Another name for a type.
+#[derive(Clone, Debug)]
+pub struct Alias {
+    /// The new name.
+    pub name: Name,
+    /// What it stands for.
+    pub ty: Type,
 }
 
 /// An enum.

@@ -5,10 +5,12 @@
 
 mod code;
 mod declarations;
+mod format;
 mod steps;
 
 pub use code::*;
 pub use declarations::*;
+pub use format::*;
 pub use steps::*;
 
 use crate::source::Span;
@@ -40,6 +42,8 @@ pub enum TypeForm {
     Sized,
     /// `var type` as a parameter in the type of a function; the type is the only argument
     Var,
+    /// Nothing: a constant has the type of its value
+    Inferred,
 }
 
 /// A type as written.

@@ -2,7 +2,7 @@
 //!
 //! Every field and variant is named here, so a new one in the compiler's tree does not compile until it has a released form.
 
-use super::ast as old;
+use super::{ast as old, encode};
 use crate::source::Span;
 use crate::syntax::ast as own;
 
@@ -96,7 +96,6 @@ structs! {
     Pattern { kind, span, depth }
     Literal { name, fields, span, depth }
     Expr { kind, span, depth }
-    Attempt { body, otherwise }
 }
 
 /// The variants that both trees have, and after `else` the arms for the others.
@@ -127,12 +126,13 @@ enums! {
     } else {
         own::ItemKind::Migration(it) => old::ItemKind::Handler(it.convert()),
         own::ItemKind::Mailbox(it) => old::ItemKind::Const(it.convert()),
+        own::ItemKind::Alias(it) => old::ItemKind::Record(it.convert()),
         own::ItemKind::Setup(it) => old::ItemKind::Test(it.convert()),
     };
     Use { Library(a), File(a) };
     Event { Message(a), Timer(a), Start(a), Upgrade(a, b) };
     TypeForm { Named, Tuple, Function, FunctionWithResult, Sized } else {
-        own::TypeForm::Var => old::TypeForm::Named,
+        own::TypeForm::Var | own::TypeForm::Inferred => old::TypeForm::Named,
     };
     StatementKind {
         Let { changeable, pattern, ty, value, otherwise }, Assign { place, operator, value }, Expr(a), Value(a), If(a), Match(a),
@@ -140,12 +140,17 @@ enums! {
         Send { to, message }, Reply(a), Broadcast { to, message }, SetTimer { timer, delay }, CancelTimer(a), Error
     };
     Condition { Holds(a), Matches(a, b) };
-    PatternKind { Name(a), Var(a), Call(a, b), Variant(a, b, c), Tuple(a), Record(a, b), Literal(a) };
+    PatternKind { Name(a), Var(a), Call(a, b), Variant(a, b, c), Tuple(a), Record(a, b), Literal(a) } else {
+        own::PatternKind::Range(from, to, is_inclusive) => encode::range(from, to, is_inclusive),
+    };
     ExprKind {
-        Int(a), Duration(a), Float(a), Bool(a), Text(a), Bytes(a), Interpolation(a, b), Name(a), Tuple(a), Variant(a, b, c),
+        Int(a), Duration(a), Bool(a), Text(a), Bytes(a), Interpolation(a, b), Name(a), Tuple(a), Variant(a, b, c),
         Slice(a, b, c), Lambda(a, b), Field(a, b), Index(a, b), Call(a, b), Method(a, b, c), Quantifier(a, b, c), Unary(a, b),
         Binary(a, b, c), Literal(a), Update(a, b, c), Map(a), MapComprehension(a, b, c), List(a), ListComprehension(a, b), Set(a),
         SetComprehension(a, b), If(a), Attempt(a), Match(a), Error
+    } else {
+        own::ExprKind::Float(number, _) => old::ExprKind::Float(number),
+        own::ExprKind::Formatted(value, format) => encode::formatted(*value, &format),
     };
     Source { Values(a), Range(a, b) };
 }

@@ -45,6 +45,88 @@ impl Convert for own::Migration {
     }
 }
 
+/// A record with one field.
+impl Convert for own::Alias {
+    type Released = Fields;
+
+    fn convert(self) -> Fields {
+        let field = Field {
+            name: name("other name for", self.ty.span),
+            ty: self.ty.convert(),
+            value: None,
+        };
+        Fields {
+            name: self.name,
+            type_parameters: Vec::new(),
+            byte_order: None,
+            fields: vec![field],
+        }
+    }
+}
+
+/// The name after `else` becomes the first statement of that block.
+impl Convert for own::Attempt {
+    type Released = Attempt;
+
+    fn convert(self) -> Attempt {
+        let mut otherwise = self.otherwise.convert();
+        if let Some((reason, block)) = self.reason.zip(otherwise.as_mut()) {
+            let span = reason.span;
+            let kind = StatementKind::Expr(call(
+                name("reason of failure", span),
+                vec![leaf(ExprKind::Name(reason.text), span)],
+            ));
+            block.statements.insert(
+                0,
+                Statement {
+                    kind,
+                    span,
+                    depth: 1,
+                },
+            );
+        }
+        Attempt {
+            body: self.body.convert(),
+            otherwise,
+        }
+    }
+}
+
+/// A call with the bounds that are there.
+pub(super) fn range(
+    from: Option<Box<own::Expr>>,
+    to: Option<Box<own::Expr>>,
+    is_inclusive: bool,
+) -> PatternKind {
+    let tag = format!(
+        "range {}..{}",
+        if from.is_some() { "a" } else { "" },
+        if is_inclusive {
+            "=b"
+        } else if to.is_some() {
+            "b"
+        } else {
+            ""
+        }
+    );
+    let bounds: Vec<Expr> = from
+        .into_iter()
+        .chain(to)
+        .map(|bound| (*bound).convert())
+        .collect();
+    let span = bounds
+        .iter()
+        .map(|bound| bound.span)
+        .reduce(Span::to)
+        .unwrap_or_default();
+    PatternKind::Literal(call(name(&tag, span), bounds).into())
+}
+
+/// A call whose name has the span of the format.
+pub(super) fn formatted(value: own::Expr, format: &own::Format) -> ExprKind {
+    ExprKind::Call(name("with format", format.span), vec![value.convert()])
+}
+
 /// A constant with the mailbox's size.
 impl Convert for own::Mailbox {
     type Released = Variable;

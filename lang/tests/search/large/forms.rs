@@ -77,7 +77,8 @@ impl Generator {
             "ord_list" => kind == List && self.types.is_ordered(ty),
             "int" => kind == Int,
             "text" => kind == Text,
-            "num" => matches!(kind, Int | Float | Duration),
+            "num" => matches!(kind, Int | Float | Duration | Decimal),
+            "number" => matches!(kind, Int | Float | Decimal),
             "string" => matches!(kind, Text | Bytes),
             "list" => kind == List,
             "set" => matches!(kind, Set | OrderedSet),
@@ -231,6 +232,10 @@ impl Generator {
         let ty = match (sign, letter) {
             ('?', _) => return Some(row.holes[letter as usize - '0' as usize].clone()),
             ('~', _) => return Some(self.statements(letter)),
+            (':', '_') => {
+                row.is_matched = true;
+                return Some(String::new());
+            }
             ('<', _) => return Some(self.exit()),
             ('\\', '"') => return Some(self.printable()),
             ('>', _) => row.subject,

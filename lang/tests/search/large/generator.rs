@@ -320,8 +320,18 @@ impl Generator {
                 "\"a text that is longer than two words é\"",
             ],
             Bytes => &["#y", "b\"\"", "b\"-7\"", "b\"more than eight bytes\""],
+            Float if has_context && self.chance(30) => &["2", "(-7)", "(1 / 4 + 1)"],
             Float => &["#f", "0.0", "(-0.0)", "(-1.25)", "1e300"],
-            Duration => &["#d", "(-5us)", "2h"],
+            Decimal => &[
+                "#m",
+                "'0",
+                "'19.99",
+                "'(-0.005)",
+                "'2.5e-17",
+                "'(1 / 3 + 0.1 * 7)",
+                "'123_456_789.987654321",
+            ],
+            Duration => &["#d", "(-5us)", "2h", "1h30m", "1.5s"],
             Address if has_context => &["\"r\""],
             Address => &["#a"],
             // A constant condition leaves code that never runs.
@@ -374,7 +384,7 @@ impl Generator {
 
     /// Something that can stand between the braces of a text.
     pub(super) fn printable(&mut self) -> String {
-        let ty = self.pick(&[INT, BOOL, TEXT, TEXT, 4, 5, 6]);
+        let ty = self.pick(&[INT, BOOL, TEXT, TEXT, 4, 5, 6, 7]);
         let place = self.place(ty, Access::Read, 0).map(|it| it.text);
         let place = place.filter(|text| !text.contains(['"', '{']));
         place.unwrap_or("1 + 2".to_string())
@@ -436,6 +446,14 @@ impl Generator {
             Int | Bool | Text | Bytes | Duration if goes_on && choice < 3 => {
                 self.pick(&self.types.domain(ty))
             }
+            Int if goes_on && choice == 3 => self
+                .pick(&["0..2", "1..=40", "..1", "lib.two..", "-40..=-1"])
+                .to_string(),
+            Float | Decimal if goes_on && choice < 2 => {
+                self.pick(&["0..0.5", "0.19..", "..=0.5"]).to_string()
+            }
+            Duration if goes_on && choice == 3 => "1ms..=1500ms".to_string(),
+            Text if goes_on && choice == 3 => "\"a\"..\"k\"".to_string(),
             _ if choice == 7 => "_".to_string(),
             _ => {
                 let is_var = has_var && level > 0 && choice < 6;

@@ -168,6 +168,7 @@ fn the_generator_uses_every_construct_and_method() {
         include_str!("../../../src/syntax/ast/mod.rs"),
         include_str!("../../../src/syntax/ast/declarations.rs"),
         include_str!("../../../src/syntax/ast/code.rs"),
+        include_str!("../../../src/syntax/ast/format.rs"),
     );
     let enums = tree.split("pub enum ").skip(1);
     let variants = enums.flat_map(|it| words_after(it.split("\n}").next().unwrap(), "    "));

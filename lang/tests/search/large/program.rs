@@ -77,7 +77,8 @@ pub(super) fn generate(seed: u64, is_daring: bool) -> Case {
     }
     generator.lifetime(&mut main);
     let inputs = generator.interleave(inputs);
-    let main = "use \"./lib.pasc\"\nuse std.list\nuse std.quorum\n".to_string() + &main.text;
+    let main = "use \"./lib.pasc\"\nuse std.decimal\nuse std.list\nuse std.quorum\n".to_string()
+        + &main.text;
     let mut lib = include_str!("lib.pasc").to_string() + &lib.text;
     // Later types are made of earlier ones, so this finds all that are needed.
     let users = main.clone() + &inputs.concat();
@@ -101,7 +102,7 @@ impl Generator {
         let kind = self.pick(&[
             Narrow, Narrow, Narrow, Tuple, Tuple, Pair, Enum, Option, List,
         ]);
-        let (scalar, compound) = (self.below(7), self.types.intern(kind, key, value));
+        let (scalar, compound) = (self.below(8), self.types.intern(kind, key, value));
         let key = self.pick(&[TEXT, scalar, compound, compound, compound]);
         self.keys.extend([key, key]);
         let mut layers = vec![self.pick(&[INT, INT, TEXT, TEXT, BYTES, scalar])];

@@ -12,6 +12,7 @@ pub(super) enum Kind {
     Float,
     Duration,
     Address,
+    Decimal,
     List,
     Set,
     OrderedSet,
@@ -33,7 +34,7 @@ pub(super) enum Kind {
 use Kind::*;
 
 /// The letter in `forms.txt`, the name and the domain of each type without parts. Their numbers are their indices here.
-const SCALARS: [(Kind, char, &str, &[&str]); 7] = [
+const SCALARS: [(Kind, char, &str, &[&str]); 8] = [
     (Int, 'i', "int", &["0", "1", "2"]),
     (Bool, 'b', "bool", &["false", "true"]),
     (Text, 't', "text", &["\"k\"", "\"a longer key\""]),
@@ -46,6 +47,7 @@ const SCALARS: [(Kind, char, &str, &[&str]); 7] = [
         "address",
         &["address(\"p\")", "address(\"q\")"],
     ),
+    (Decimal, 'm', "Decimal", &["lib.as7(0.19)", "lib.as7(-250)"]),
 ];
 pub(super) const INT: Ty = 0;
 pub(super) const BOOL: Ty = 1;
@@ -208,6 +210,7 @@ impl Types {
             Text => "if n % 3 == 0 { \"text number {n}\" } else { n.to_text() }".to_string(),
             Bytes => "n.to_be(n % 5 + 4)".to_string(),
             Float => "n.to_float() / 4.0".to_string(),
+            Decimal => "n.to_decimal() / 7".to_string(),
             Duration => "n * 1ms".to_string(),
             Address => "\"host{n}\".to_address()".to_string(),
             List => format!("[sample{value}(5 * n + i) for i in 0..3 + n % 2]"),

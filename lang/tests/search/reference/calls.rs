@@ -13,7 +13,7 @@ use super::operators::binary;
 use super::places::Reach;
 use super::process::Evaluator;
 use super::value::Value;
-use super::{Result, Stop, collections, scalars};
+use super::{Result, Stop, collections, decimals, formats, scalars};
 
 /// The default of the limit `call_depth` is 1,000, but some methods are calls too.
 const MAX_CALL_DEPTH: usize = 900;
@@ -83,9 +83,9 @@ impl<'p> Evaluator<'p> {
         if name == "debug" {
             // It has no effect, even if it fails, but it may be too much work.
             let mut results = arguments.iter().map(|it| self.expr(it));
-            return results
-                .find(|it| matches!(it, Err(Stop::Unspecified(_))))
-                .unwrap_or(Ok(Value::Nothing));
+            let result = results.find(|it| matches!(it, Err(Stop::Unspecified(_))));
+            self.reason = None;
+            return result.unwrap_or(Ok(Value::Nothing));
         }
         let bytes = |bytes: &[u8]| Value::Bytes(bytes.into());
         let arguments = self.all(arguments)?;
@@ -125,6 +125,9 @@ impl<'p> Evaluator<'p> {
             ) => {
                 return Err(Stop::Unspecified("a figure about memory"));
             }
+            _ if name.starts_with("native_decimal_") => {
+                decimals::native(&name["native_decimal_".len()..], &arguments)
+            }
             _ if name.starts_with("native_") => {
                 return Err(Stop::Unspecified("a function private to the library"));
             }
@@ -137,6 +140,7 @@ impl<'p> Evaluator<'p> {
         match self.trees.type_of(sum) {
             Checked::Float => Value::Float(0.0),
             Checked::Duration => Value::Duration(0),
+            Checked::Record { .. } => decimals::parse("0").unwrap(),
             _ => Value::Int(0),
         }
     }
@@ -177,7 +181,10 @@ impl<'p> Evaluator<'p> {
             return self.call(function, arguments);
         }
         if let (ExprKind::Name(record), "unpack") = (&base.kind, name) {
-            return self.unpack(record, arguments);
+            return self.unpack(self.declared.real(record), arguments);
+        }
+        if ["retain", "sort"].contains(&name) {
+            return self.rearrange(base, name, arguments.first());
         }
         if collections::CHANGING.contains(&name) {
             let arguments = self.all(arguments)?;
@@ -197,7 +204,7 @@ impl<'p> Evaluator<'p> {
             let result = collections::change(self.changeable(&place)?, name, &arguments)?;
             let reach = match name {
                 "clear" | "pop_front" | "push_front" => Reach::All,
-                "pop" => Reach::From(length - 1),
+                "pop" if is_list => Reach::From(length - 1),
                 "push" | "extend" if is_list => Reach::From(length),
                 _ if is_list => Reach::From(arguments[0].int()),
                 _ => Reach::Keys(&keys),
@@ -206,8 +213,14 @@ impl<'p> Evaluator<'p> {
             return Ok(result);
         }
         let base = self.expr(base)?;
-        if let Some(ExprKind::Lambda(parameter, body)) = arguments.first().map(|it| &it.kind) {
-            return self.with_lambda(&base, name, &parameter.text, body);
+        if let [
+            function @ Expr {
+                kind: ExprKind::Lambda(..),
+                ..
+            },
+        ] = arguments
+        {
+            return self.with_lambda(&base, name, function);
         }
         let arguments = self.all(arguments)?;
         if let ("repeat", [times]) = (name, &arguments[..]) {
@@ -216,6 +229,15 @@ impl<'p> Evaluator<'p> {
         let result = match (name, &base) {
             ("copy", _) => base,
             ("pack", _) => self.pack(&base)?,
+            ("to_text", Value::Bytes(bytes)) => Value::text("").like(bytes)?,
+            ("to_text", _) => Value::text(formats::inserted(&base)?),
+            ("unwrap", Value::Compound(_, content)) if content.is_empty() => {
+                return Err(self.failed_assertion(Some("the option is `none`")));
+            }
+            ("unwrap", Value::Compound(_, content)) => content[0].clone(),
+            _ if name == "to_decimal" || decimals::is_decimal(&base) => {
+                decimals::method(&base, name, &arguments)?
+            }
             ("len", _) => Value::count(base.len()),
             ("is_empty", _) => Value::Bool(base.len() == 0),
             ("random_element" | "random_key", Value::Map(map)) => {
@@ -232,25 +254,5 @@ impl<'p> Evaluator<'p> {
         };
         self.spend(result.len())?;
         Ok(result)
-    }
-
-    /// `find(x => condition)` and `sorted(by x => key)`
-    fn with_lambda(&mut self, base: &Value, name: &str, x: &'p str, body: &'p Expr) -> Result {
-        let mut keyed = Vec::new();
-        for item in base.elements() {
-            let key = self.scoped(|this| {
-                this.locals.push((x, Local::Value(item.clone())));
-                this.expr(body)
-            })?;
-            if name == "find" && key.is_true() {
-                return Ok(Value::option(Some(item)));
-            }
-            keyed.push((key, item));
-        }
-        keyed.sort_by(|a, b| a.0.cmp(&b.0));
-        Ok(match name {
-            "find" => Value::option(None),
-            _ => Value::list(keyed.into_iter().map(|(_, item)| item)),
-        })
     }
 }

@@ -52,6 +52,11 @@ fn change_map(map: &mut Map, name: &str, arguments: &[Value]) -> Value {
             let removed = at.map(|at| Rc::make_mut(&mut map.entries).remove(at));
             return Value::Bool(removed.is_some());
         }
+        ("pop", [key]) => {
+            let value = map.get(key);
+            change_map(map, "remove", arguments);
+            return Value::option(value);
+        }
         ("insert", [key, value]) => _ = map.insert(key.clone(), value.clone()),
         ("extend", [Value::Map(more)]) => {
             for (key, value) in more.entries.iter().cloned() {

@@ -3,12 +3,13 @@
 use std::rc::Rc;
 
 use pasc_lang::tree::*;
+use pasc_vm::types::Type as Checked;
 
-use super::Result;
 use super::names::Meaning;
 use super::operators::{binary, negate, slice};
 use super::process::Evaluator;
 use super::value::{Map, Value};
+use super::{Result, decimals, formats};
 
 impl<'p> Evaluator<'p> {
     pub(super) fn expr(&mut self, expr: &'p Expr) -> Result {
@@ -51,16 +52,26 @@ impl<'p> Evaluator<'p> {
             return self.value_of(meaning);
         }
         Ok(match &expr.kind {
-            ExprKind::Int(number) => Value::Int(*number as i64),
+            ExprKind::Int(number) => match self.trees.type_of_number(expr) {
+                Some(Checked::Float) => Value::Float(*number as f64),
+                Some(Checked::Record { .. }) => decimals::parse(&number.to_string())?,
+                _ => Value::Int(*number as i64),
+            },
             ExprKind::Duration(micros) => Value::Duration(*micros as i64),
-            ExprKind::Float(number) => Value::Float(number.get()),
+            ExprKind::Float(number, digits) => match self.trees.type_of_number(expr) {
+                Some(Checked::Record { .. }) => decimals::parse(digits)?,
+                _ => Value::Float(number.get()),
+            },
+            ExprKind::Formatted(value, format) => {
+                Value::text(formats::formatted(&self.expr(value)?, format)?)
+            }
             ExprKind::Bool(value) => Value::Bool(*value),
             ExprKind::Text(text) => Value::text(text),
             ExprKind::Bytes(bytes) => Value::Bytes(bytes[..].into()),
             ExprKind::Interpolation(texts, values) => {
                 let mut whole = texts[0].clone();
                 for (value, text) in values.iter().zip(&texts[1..]) {
-                    whole = whole + &self.expr(value)?.to_text() + text;
+                    whole = whole + &formats::inserted(&self.expr(value)?)? + text;
                 }
                 Value::text(whole)
             }
@@ -110,10 +121,11 @@ impl<'p> Evaluator<'p> {
             ExprKind::Attempt(attempt) => self.attempt(attempt)?,
             ExprKind::Tuple(parts) => Value::tuple(self.all(parts)?),
             ExprKind::Variant(of, name, parts) => {
-                let mut variants = self.declared.enums[of.text.as_str()].variants.iter();
+                let of = self.declared.real(&of.text);
+                let mut variants = self.declared.enums[of].variants.iter();
                 let number = variants.position(|it| it.name.text == name.text).unwrap();
                 let parts = self.all(parts.as_deref().unwrap_or_default())?;
-                Value::variant(format!("{}.{}", of.text, name.text), number, parts)
+                Value::variant(format!("{of}.{}", name.text), number, parts)
             }
             ExprKind::Literal(literal) => self.record(literal)?,
             ExprKind::Update(_, base, fields) => {
@@ -139,7 +151,8 @@ impl<'p> Evaluator<'p> {
 
     /// A record literal. The fields that it leaves out get their defaults, or `Nothing` if they have none.
     pub(super) fn record(&mut self, literal: &'p Literal) -> Result {
-        let ((module, record), shape) = self.declared.records[literal.name.text.as_str()].clone();
+        let ((module, record), shape) =
+            self.declared.records[self.declared.real(&literal.name.text)].clone();
         let defaults = record.fields.iter().map(|field| {
             let value = self.in_frame(module, Vec::new(), |it| it.optional(field.value.as_ref()));
             Ok(value?.unwrap_or(Value::Nothing))

@@ -11,13 +11,17 @@
 //! - a random element of a hashed set or map with several elements, which depends on the layout of its table;
 //! - the use of a `var` name from a pattern after its part was replaced;
 //! - a sum that is assigned to a list with such a part, which counts as appending if the compiler can tell that it is;
+//! - the reason of a failure inside `std.decimal`;
 //! - `extension`, which the host defines.
 //!
 //! It runs one version of a program, so it never runs `on upgrade`.
 
 mod calls;
 mod collections;
+mod decimals;
 mod expressions;
+mod formats;
+mod lambdas;
 mod names;
 mod operators;
 mod packed;

@@ -27,6 +27,7 @@ pub(super) enum Local<'p> {
 pub(super) struct Declarations<'p> {
     pub(super) records: BTreeMap<&'p str, (InModule<'p, Fields>, Rc<Shape>)>,
     pub(super) enums: BTreeMap<&'p str, &'p Enum>,
+    aliases: BTreeMap<&'p str, &'p str>,
     functions: BTreeMap<(usize, &'p str), &'p Function>,
     constants: BTreeMap<(usize, &'p str), &'p Variable>,
     pub(super) params: Vec<InModule<'p, Variable>>,
@@ -42,24 +43,36 @@ impl<'p> Declarations<'p> {
         let mut all = Declarations::default();
         for (module, file) in files {
             for item in &file.program.items {
-                all.add(module, &item.kind);
+                all.add(module, file.is_library, &item.kind);
             }
         }
         all
     }
 
-    fn add(&mut self, module: usize, item: &'p ItemKind) {
+    /// The name of a record or enum that may be written as an alias.
+    pub(super) fn real<'n>(&self, name: &'n str) -> &'n str
+    where
+        'p: 'n,
+    {
+        self.aliases
+            .get(name)
+            .map_or(name, |other| self.real(other))
+    }
+
+    fn add(&mut self, module: usize, is_library: bool, item: &'p ItemKind) {
         match item {
             ItemKind::Record(it) | ItemKind::Message(it) => {
                 let shape = Shape {
                     name: it.name.text.clone(),
                     fields: it.fields.iter().map(|it| it.name.text.clone()).collect(),
                     variant: None,
+                    is_library,
                 };
                 let record = ((module, it), shape.into());
                 self.records.insert(&it.name.text, record);
             }
             ItemKind::Enum(it) => _ = self.enums.insert(&it.name.text, it),
+            ItemKind::Alias(it) => _ = self.aliases.insert(&it.name.text, &it.ty.name.text),
             ItemKind::Function(it) => _ = self.functions.insert((module, &it.name.text), it),
             ItemKind::Const(it) => _ = self.constants.insert((module, &it.name.text), it),
             ItemKind::Param(it) => self.params.push((module, it)),
@@ -137,9 +150,16 @@ impl<'p> Evaluator<'p> {
             ExprKind::Field(base, name) => {
                 let module = self.module_named(base)?;
                 let member = self.member(module, &name.text)?;
-                // A field of the program's own variable comes before a variable of a standard module.
-                let gives_way = self.trees.files[module].is_library
-                    && !matches!(member, Meaning::Constant(_))
+                // A field of the program's own variable comes before a variable of a standard module, and before a constant of a new one.
+                let file = &self.trees.files[module];
+                let is_released = || {
+                    pasc_stdlib::released::hides_members(
+                        file.prefix.as_deref().unwrap(),
+                        &name.text,
+                    )
+                };
+                let gives_way = file.is_library
+                    && !(matches!(member, Meaning::Constant(_)) && is_released())
                     && self.meaning(base).is_some();
                 (!gives_way).then_some(member)
             }

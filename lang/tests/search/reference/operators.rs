@@ -3,8 +3,8 @@
 use pasc_lang::tree::BinaryOperator::{self, *};
 use pasc_vm::error::ErrorCode;
 
-use super::Result;
 use super::value::Value::{self, *};
+use super::{Result, decimals};
 
 /// Any operator except `and` and `or`, which may skip their right side.
 pub(super) fn binary(operator: BinaryOperator, left: Value, right: Value) -> Result {
@@ -19,6 +19,9 @@ pub(super) fn binary(operator: BinaryOperator, left: Value, right: Value) -> Res
         (NotIn, ..) => Bool(!right.elements().contains(&left)),
         (Add, List(a), List(b)) => Value::list(a.iter().chain(&**b).cloned()),
         (Add, Text(_) | Bytes(_), _) => left.like(&[left.bytes(), right.bytes()].concat())?,
+        (_, Compound(..), _) | (_, _, Compound(..)) => {
+            decimals::arithmetic(operator, &left, &right)?
+        }
         (Add, Float(a), Float(b)) => Value::float(a + b)?,
         (Sub, Float(a), Float(b)) => Value::float(a - b)?,
         (Mul, Float(a), Float(b)) => Value::float(a * b)?,

@@ -29,6 +29,43 @@ fn read_number(ty: &str, is_big_endian: bool, rest: &mut &[u8]) -> Option<i64> {
     number_in(rest.split_off(..width)?, is_big_endian, is_signed)
 }
 
+/// `f32` and `f64`. NaN stands for `none`.
+fn write_float(ty: &str, big: bool, x: f64) -> Option<Vec<u8>> {
+    match ty {
+        "f32" if (x as f32).is_finite() != x.is_finite() => None,
+        "f32" => write_number(
+            "u32",
+            big,
+            if x.is_nan() {
+                0x7fc0_0000
+            } else {
+                (x as f32).to_bits().into()
+            },
+        ),
+        _ => write_number(
+            "i64",
+            big,
+            if x.is_nan() {
+                0x7ff8 << 48
+            } else {
+                x.to_bits() as i64
+            },
+        ),
+    }
+}
+
+fn read_float(ty: &str, big: bool, rest: &mut &[u8]) -> Option<Option<Value>> {
+    let x = match ty {
+        "f32" => f32::from_bits(read_number("u32", big, rest)? as u32).into(),
+        _ => f64::from_bits(read_number("i64", big, rest)? as u64),
+    };
+    Some(Value::float(x).ok())
+}
+
+fn is_float(ty: &Type) -> bool {
+    ["f32", "f64"].contains(&ty.name.text.as_str())
+}
+
 /// For `i32 text`: the size `i32` and the type `text`.
 fn size_and_type(ty: &Type) -> (Option<&str>, &Type) {
     match ty.form {
@@ -62,10 +99,14 @@ impl<'p> Evaluator<'p> {
         let (size, ty) = size_and_type(ty);
         let content = match value {
             Value::Int(number) => return write_number(&ty.name.text, big, *number),
+            Value::Float(x) => return write_float(&ty.name.text, big, *x),
             Value::Bool(value) => return Some(vec![u8::from(*value)]),
             Value::Compound(shape, parts) if shape.variant.is_some() => {
                 return match parts.first() {
                     Some(value) => self.write_field(&ty.arguments[0], big, value),
+                    None if is_float(&ty.arguments[0]) => {
+                        write_float(&ty.arguments[0].name.text, big, f64::NAN)
+                    }
                     None => write_number(&ty.arguments[0].name.text, big, -1),
                 };
             }
@@ -134,6 +175,10 @@ impl<'p> Evaluator<'p> {
             "bool" => Value::Bool(rest.split_off_first().filter(|byte| **byte < 2)? == &1),
             "text" => Value::text(str::from_utf8(rest.split_off(..length)?).ok()?),
             "bytes" => Value::Bytes(rest.split_off(..length)?.into()),
+            name if is_float(ty) => read_float(name, big, rest)??,
+            "option" if is_float(&ty.arguments[0]) => {
+                Value::option(read_float(&ty.arguments[0].name.text, big, rest)?)
+            }
             "option" => {
                 let (content, mut after) = (&ty.arguments[0], *rest);
                 if read_number(&content.name.text, big, &mut after)? == -1 {

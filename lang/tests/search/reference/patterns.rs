@@ -10,6 +10,15 @@ use super::process::Evaluator;
 use super::value::Value;
 use super::{Result, Stop};
 
+fn has_var(pattern: &Pattern) -> bool {
+    match &pattern.kind {
+        PatternKind::Var(_) => true,
+        PatternKind::Tuple(parts) => parts.iter().any(has_var),
+        PatternKind::Record(_, fields) => fields.iter().any(|it| has_var(&it.1)),
+        _ => false,
+    }
+}
+
 impl<'p> Evaluator<'p> {
     /// Whether a value matches, and binds the names of the pattern. `place` is where the value is, for `var`.
     fn matches(
@@ -38,9 +47,17 @@ impl<'p> Evaluator<'p> {
                 return Ok(true);
             }
             PatternKind::Literal(literal) => return Ok(self.expr(literal)? == *value),
+            PatternKind::Range(from, to, is_inclusive) => {
+                let (from, to) = (
+                    self.optional(from.as_deref())?,
+                    self.optional(to.as_deref())?,
+                );
+                let is_below = |to: Value| *value < to || *is_inclusive && *value == to;
+                return Ok(from.is_none_or(|from| from <= *value) && to.is_none_or(is_below));
+            }
             PatternKind::Call(name, _) if !is(&name.text) => return Ok(false),
             PatternKind::Variant(Some(of), name, _)
-                if !is(&format!("{}.{}", of.text, name.text)) =>
+                if !is(&format!("{}.{}", self.declared.real(&of.text), name.text)) =>
             {
                 return Ok(false);
             }
@@ -135,7 +152,49 @@ impl<'p> Evaluator<'p> {
         clause: &'p ForClause,
         mut visit: impl FnMut(&mut Self) -> Result<bool>,
     ) -> Result<()> {
-        self.turns(clause, &clause.further, &mut visit).map(drop)
+        match &clause.source {
+            Source::Values(source) if has_var(clause.second.as_ref().unwrap_or(&clause.first)) => {
+                self.each_in_place(clause, source, visit)
+            }
+            _ => self.turns(clause, &clause.further, &mut visit).map(drop),
+        }
+    }
+
+    /// `for var x in xs` goes over the indices or keys that the collection had at the start.
+    fn each_in_place(
+        &mut self,
+        clause: &'p ForClause,
+        source: &'p Expr,
+        mut visit: impl FnMut(&mut Self) -> Result<bool>,
+    ) -> Result<()> {
+        let collection = self.place(source)?;
+        let keys = match self.read(&collection)? {
+            Value::List(items) => (0..items.len()).map(Value::count).collect(),
+            map => map.elements(),
+        };
+        for key in keys {
+            self.spend(1)?;
+            if matches!(self.read(&collection)?, Value::Map(map) if map.position(&key).is_none()) {
+                continue;
+            }
+            let place = collection.clone().then(Step::Index(key.clone()));
+            let value = self.read(&place).or(Err(REPLACED))?;
+            let continues = self.scoped(|this| {
+                if clause.second.is_some() {
+                    this.matches(&clause.first, &key, None)?;
+                }
+                this.matches(
+                    clause.second.as_ref().unwrap_or(&clause.first),
+                    &value,
+                    Some(&place),
+                )?;
+                visit(this)
+            });
+            if !continues? {
+                break;
+            }
+        }
+        Ok(())
     }
 
     /// Returns false if `visit` has.

@@ -81,6 +81,8 @@ pub(super) struct Evaluator<'p> {
     /// The module whose code is running.
     pub(super) module: usize,
     pub(super) steps_left: usize,
+    /// The message of the assertion that has just failed.
+    pub(super) reason: Option<String>,
     /// The cost of the largest value that any input has built.
     pub(super) largest: usize,
 }
@@ -104,6 +106,7 @@ impl<'p> Evaluator<'p> {
             frame: 0,
             depth: 0,
             module: 0,
+            reason: None,
             steps_left,
             largest: 0,
         }

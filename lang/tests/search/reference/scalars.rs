@@ -7,11 +7,9 @@ use super::operators::negate;
 use super::value::Value::{self, *};
 
 pub(super) fn method(base: &Value, name: &str, arguments: &[Value]) -> Result {
-    match (base, name) {
-        (Bytes(bytes), "to_text") => Value::text("").like(bytes),
-        (_, "to_text") => Ok(Value::text(base.to_text())),
-        (Int(number), _) => of_int(*number, name, arguments),
-        (Float(number), _) => of_float(*number, name, arguments),
+    match base {
+        Int(number) => of_int(*number, name, arguments),
+        Float(number) => of_float(*number, name, arguments),
         _ => of_string(base, name, arguments),
     }
 }
@@ -51,6 +49,18 @@ fn of_float(x: f64, name: &str, arguments: &[Value]) -> Result {
     Ok(match (name, arguments) {
         ("abs", []) => Float(x.abs()),
         ("sqrt", []) => Value::float(x.sqrt())?,
+        ("exp", []) => Value::float(libm::exp(x))?,
+        ("ln", []) => Value::float(libm::log(x))?,
+        ("log2", []) => Value::float(libm::log2(x))?,
+        ("log10", []) => Value::float(libm::log10(x))?,
+        ("sin", []) => Value::float(libm::sin(x))?,
+        ("cos", []) => Value::float(libm::cos(x))?,
+        ("tan", []) => Value::float(libm::tan(x))?,
+        ("asin", []) => Value::float(libm::asin(x))?,
+        ("acos", []) => Value::float(libm::acos(x))?,
+        ("atan", []) => Value::float(libm::atan(x))?,
+        ("pow", [Float(y)]) => Value::float(libm::pow(x, *y))?,
+        ("atan2", [Float(other)]) => Value::float(libm::atan2(x, *other))?,
         ("floor", []) => Float(x.floor()),
         ("ceil", []) => Float(x.ceil()),
         ("round", []) => Float(x.round()),

@@ -3,6 +3,7 @@
 use pasc_lang::tree::*;
 use pasc_vm::error::ErrorCode;
 
+use super::names::Local;
 use super::operators::binary;
 use super::places::Reach;
 use super::process::{Evaluator, Timer};
@@ -98,8 +99,8 @@ impl<'p> Evaluator<'p> {
             StatementKind::Assert(written) => {
                 let (condition, message) = written.parts();
                 if !self.holds(Some(condition))? {
-                    self.optional(message)?;
-                    return Err(ErrorCode::Assertion.into());
+                    let message = self.optional(message)?.map(|it| it.to_text());
+                    return Err(self.failed_assertion(message.as_deref()));
                 }
             }
             StatementKind::Reply(message) => self.send(vec![self.sender.clone()], message)?,
@@ -148,14 +149,35 @@ impl<'p> Evaluator<'p> {
         Ok(())
     }
 
+    pub(super) fn failed_assertion(&mut self, message: Option<&str>) -> Stop {
+        self.reason = Some(message.unwrap_or(ErrorCode::Assertion.text()).to_string());
+        ErrorCode::Assertion.into()
+    }
+
     pub(super) fn attempt(&mut self, attempt: &'p Attempt) -> Result {
         let before = (self.world.clone(), self.locals.clone());
-        let value = match self.block(&attempt.body) {
-            Err(Stop::Error(_)) => None,
-            Err(Stop::Fail(value)) => value,
+        self.reason = None;
+        let (value, reason) = match self.block(&attempt.body) {
+            Err(Stop::Error(ErrorCode::Assertion)) => (None, self.reason.take()),
+            Err(Stop::Error(code)) => (None, Some(code.text().to_string())),
+            Err(Stop::Fail(reason)) if attempt.reason.is_some() => (
+                None,
+                Some(reason.map_or("failed".into(), |it| it.to_text())),
+            ),
+            Err(Stop::Fail(value)) => (value, None),
             other => return other,
         };
         (self.world, self.locals) = before;
-        value.map_or_else(|| self.optional_block(&attempt.otherwise), Ok)
+        self.scoped(|this| {
+            if let Some(name) = &attempt.reason {
+                let reason = reason.ok_or(Stop::Unspecified(
+                    "the reason of a failure in `std.decimal`",
+                ))?;
+                let kept = &reason[..reason.floor_char_boundary(400)];
+                this.locals
+                    .push((&name.text, Local::Value(Value::text(kept))));
+            }
+            value.map_or_else(|| this.optional_block(&attempt.otherwise), Ok)
+        })
     }
 }

@@ -45,6 +45,15 @@ pub(crate) struct Shape {
     pub(super) fields: Vec<String>,
     /// The number of a variant; 0 for `none` and 1 for `some`.
     pub(crate) variant: Option<u8>,
+    /// Whether it is a record of the standard library.
+    pub(super) is_library: bool,
+}
+
+impl Shape {
+    /// The name without its enum or module.
+    pub(super) fn plain_name(&self) -> &str {
+        self.name.rsplit('.').next().unwrap()
+    }
 }
 
 impl Map {
@@ -109,8 +118,8 @@ impl Value {
     pub(super) fn variant(name: String, number: usize, parts: Vec<Value>) -> Value {
         let shape = Shape {
             name,
-            fields: Vec::new(),
             variant: Some(number as u8),
+            ..Shape::default()
         };
         Value::Compound(shape.into(), parts.into())
     }
@@ -155,11 +164,12 @@ impl Value {
         })
     }
 
-    /// The elements of a list or set, or the keys of a map.
+    /// The elements of a list, set or `bytes`, or the keys of a map.
     pub(super) fn elements(&self) -> Vec<Value> {
         match self {
             Value::List(items) => items.to_vec(),
             Value::Map(map) => map.keys().collect(),
+            Value::Bytes(bytes) => bytes.iter().map(|it| Value::Int((*it).into())).collect(),
             _ => panic!("{self} is not a collection"),
         }
     }

@@ -53,7 +53,7 @@ fn cluster_prefix(node: &str) -> String {
 }
 
 /// An address may be longer than earlier releases allow a word of the line to be.
-fn former_mark(node: &str, place: &str) -> String {
+pub fn former_mark(node: &str, place: &str) -> String {
     let hash = crc32fast::hash(place.as_bytes());
     format!("{}{hash:08x}", former_prefix(node))
 }

@@ -20,6 +20,7 @@ mod status;
 mod stop;
 mod switches;
 
+pub use addresses::former_mark;
 pub use audit::Audit;
 pub use backups::{BackupAnswer, BackupRequest};
 pub use driver::{Driver, Occurrence, Output};

@@ -30,7 +30,7 @@ mod write;
 
 pub use parse::parse;
 pub use read::{
-    describe, encode_open_request, encode_request, read, read_request, read_stored,
+    describe, encode_open_request, encode_request, read, read_request, read_stored, read_text,
     read_with_defaults, unhex,
 };
 pub(crate) use write::write_first;

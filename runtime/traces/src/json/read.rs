@@ -57,18 +57,52 @@ pub fn read_stored(
 /// Like [`read_request`], from the text of an HTTP body straight to the bytes of a message.
 #[doc(hidden)]
 pub fn encode_request(program: &Program, ty: TypeId, text: &str) -> Result<Vec<u8>, String> {
-    let context = Context::of(program, Origin::Request).for_text();
-    let mut bytes = Vec::new();
-    let mut parser = serde_json::Deserializer::from_str(text);
+    encode_text(program, Origin::Request, ty, text, "body")
+}
+
+/// Like [`read_with_defaults`], from text. A `Decimal` then keeps all its digits.
+#[doc(hidden)]
+pub fn read_text(program: &Program, ty: TypeId, text: &str, place: &str) -> Result<Value, String> {
+    decode(
+        &program.types,
+        ty,
+        &encode_text(program, Origin::Setting, ty, text, place)?,
+        place,
+    )
+}
+
+fn encode_text(
+    program: &Program,
+    origin: Origin,
+    ty: TypeId,
+    text: &str,
+    place: &str,
+) -> Result<Vec<u8>, String> {
+    let directly = || {
+        let mut parser = serde_json::Deserializer::from_str(text);
+        let bytes = encode(
+            &Context::of(program, origin).for_text(),
+            ty,
+            &mut parser,
+            place,
+        )?;
+        parser.end().map_err(|error| format!("{place}: {error}"))?;
+        Ok(bytes)
+    };
     if text.len() <= MAX_PARTS
-        && let Ok(Ok(())) = Typed::new(&context, ty, &mut bytes).deserialize(&mut parser)
-        && parser.end().is_ok()
+        && let Ok(bytes) = directly()
     {
         return Ok(bytes);
     }
     // Malformed JSON is reported first, wherever it is in the text.
-    let json = parse(text).map_err(|why| format!("body: {why}"))?;
-    encode(&Context::of(program, Origin::Request), ty, &json, "body")
+    let json = parse(text).map_err(|why| format!("{place}: {why}"))?;
+    let context = Context::of(program, origin);
+    let bytes = encode(&context, ty, &json, place)?;
+    if context.float_digits.get() > 0 {
+        directly()
+    } else {
+        Ok(bytes)
+    }
 }
 
 /// Like [`encode_request`], for a message that is marked as `open`.
@@ -107,8 +141,18 @@ pub(crate) fn encode<'de>(
 
 fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Value, String> {
     let bytes = encode(context, ty, json, place)?;
-    let value = Cursor(&bytes).value(context.types, ty);
-    value.ok_or_else(|| format!("{place}: the value is no {}", context.types.name(ty)))
+    if context.float_digits.get() > f64::DIGITS as usize {
+        return Err(format!(
+            "{place}: write a `Decimal` with more than {} digits in quotes, so that it is not rounded",
+            f64::DIGITS
+        ));
+    }
+    decode(context.types, ty, &bytes, place)
+}
+
+fn decode(types: &TypeTable, ty: TypeId, bytes: &[u8], place: &str) -> Result<Value, String> {
+    let value = Cursor(bytes).value(types, ty);
+    value.ok_or_else(|| format!("{place}: the value is no {}", types.name(ty)))
 }
 
 /// The bytes that hexadecimal digits, two for each, stand for.

@@ -5,7 +5,10 @@ use crate::numbers::{confirm, push_float, push_int};
 use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
 use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
-use pasc_vm::types::{Field, Type, TypeId, TypeTable};
+#[doc(hidden)]
+pub use pasc_vm::program::decimal::is_decimal;
+use pasc_vm::program::marks::Marks;
+use pasc_vm::types::{Type, TypeId, TypeTable};
 use pasc_vm::{Float, Value};
 use serde_json::Value as Json;
 use std::fmt::Write;
@@ -125,6 +128,13 @@ impl<'a> Writer<'a> {
         {
             return Some(());
         }
+        if self.style != Style::Portable
+            && is_decimal(self.types, ty)
+            && Marks::quotes_decimals(self.types)
+            && self.quoted_decimal().is_some()
+        {
+            return Some(());
+        }
         match ty {
             Type::Int | Type::Duration => {
                 let int = self.input.int()?;
@@ -196,6 +206,16 @@ impl<'a> Writer<'a> {
             _ if is_decimal(self.types, ty) => write_decimal(input.int()?, input.int()?, self.out)?,
             _ => return None,
         }
+        self.input = input;
+        Some(())
+    }
+
+    /// Writes a valid `Decimal` as `"19.99"`. Returns `None`, and does nothing, for an invalid one.
+    fn quoted_decimal(&mut self) -> Option<()> {
+        let mut input = self.input;
+        let mut digits = String::new();
+        write_decimal(input.int()?, input.int()?, &mut digits)?;
+        quote(&digits, self.out);
         self.input = input;
         Some(())
     }
@@ -305,16 +325,6 @@ fn separate(index: usize, out: &mut String) {
     if index > 0 {
         out.push_str(", ");
     }
-}
-
-/// Whether this is the record of `std.decimal`.
-#[doc(hidden)]
-pub fn is_decimal(types: &TypeTable, ty: &Type) -> bool {
-    let is_int = |field: &Field, name: &str| {
-        field.name == name && matches!(types.get(field.ty), Some(Type::Int))
-    };
-    matches!(ty, Type::Record { name, fields } if name == "Decimal"
-        && matches!(&fields[..], [whole, fraction] if is_int(whole, "whole") && is_int(fraction, "fraction")))
 }
 
 /// Whether an option that holds values of the type names them, so that `null` stays clear.

@@ -36,5 +36,6 @@ pub(super) fn lines(program: &Program) -> Vec<String> {
         .chain(open)
         .chain(statuses)
         .chain(mailboxes)
+        .chain(marks.quotes_decimals.then(|| "decimals as text".to_owned()))
         .collect()
 }

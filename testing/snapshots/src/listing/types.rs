@@ -191,9 +191,15 @@ fn part(program: &Program, part: &Part, packing_name: PackingName) -> String {
 }
 
 fn number(number: Number) -> String {
-    let sign = if number.signed { 'i' } else { 'u' };
+    let sign = if number.is_float() {
+        'f'
+    } else if number.signed {
+        'i'
+    } else {
+        'u'
+    };
     let order = if number.little_endian { "le" } else { "be" };
-    format!("{sign}{}{order}", 8 * u32::from(number.bytes))
+    format!("{sign}{}{order}", 8 * u32::from(number.size()))
 }
 
 fn length(length: Length) -> String {

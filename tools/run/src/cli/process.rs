@@ -10,6 +10,7 @@ use pasc_traces::json;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
+use pasc_vm::program::decimal::is_decimal;
 use pasc_vm::types::Type;
 use pasc_vm::{Program, Value};
 use std::path::Path;
@@ -121,11 +122,12 @@ fn param(program: &Program, name: &str, text: &str) -> Result<Value, String> {
                 Some(Type::Option { value }) => program.types.get(*value),
                 other => other,
             };
-            let json = match json::parse(text) {
-                Err(_) if inner == Some(&Type::Duration) => text.into(),
-                parsed => parsed.map_err(|error| format!("{place}: {error}"))?,
-            };
-            json::read_with_defaults(program, ty, &json, &place)
+            let has_text_form =
+                inner.is_some_and(|it| *it == Type::Duration || is_decimal(&program.types, it));
+            if has_text_form && json::parse(text).is_err() {
+                return json::read_with_defaults(program, ty, &text.into(), &place);
+            }
+            json::read_text(program, ty, text, &place)
         }
     }
 }

@@ -3,6 +3,7 @@
 //! A [`Packing`], which the program declares, turns a record into bytes, and bytes into the record that they hold, if
 //! any. Each lane packs and unpacks on its own memory, like every instruction.
 
+mod floats;
 mod pack;
 mod unpack;
 

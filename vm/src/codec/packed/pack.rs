@@ -1,6 +1,6 @@
 //! From a record to bytes: their number first, then they.
 
-use super::find;
+use super::{find, floats};
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::memory::{LANE, Memory, Role, at};
@@ -90,7 +90,7 @@ fn packed_length(
     let mut sum = 0u64;
     for part in &packing.parts {
         let length = match part.form {
-            Form::Int(number) => u64::from(number.bytes),
+            Form::Int(number) => u64::from(number.size()),
             Form::Bool => 1,
             _ => long_length(
                 memory,
@@ -158,6 +158,9 @@ fn pack_parts(
     for part in &packing.parts {
         let place = at(value, u64::from(part.offset));
         match part.form {
+            Form::Int(number) if number.is_float() => {
+                put_float(memory, writer, number, part.optional, place)?
+            }
             Form::Int(number) => {
                 let word = memory.read(place)?;
                 put_number(memory, writer, number, word)?;
@@ -326,6 +329,20 @@ fn put_number(
 ) -> Result<(), Stop> {
     let word = number.written(value).ok_or(UNFIT)?;
     put_word(memory, writer, word, number.bytes)
+}
+
+#[inline(never)]
+fn put_float(
+    memory: &mut Memory<impl Role>,
+    writer: &mut Writer,
+    number: Number,
+    is_optional: bool,
+    place: u64,
+) -> Result<(), Stop> {
+    let is_some = !is_optional || memory.read(place)? != 0;
+    let float = memory.read(at(place, u64::from(is_optional)))?;
+    let integer = floats::narrow(number, is_some.then_some(float))?;
+    put_number(memory, writer, number.integer(), integer.ok_or(UNFIT)?)
 }
 
 /// Writes what tells how long the part is that follows.

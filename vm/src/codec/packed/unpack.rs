@@ -1,6 +1,6 @@
 //! From bytes to a record.
 
-use super::find;
+use super::{find, floats};
 use crate::base::error::{Refusal, Stop};
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role, at};
@@ -81,6 +81,9 @@ fn unpack_parts(
     for part in &packing.parts {
         let place = at(place, u64::from(part.offset));
         match part.form {
+            Form::Int(number) if number.is_float() => {
+                unpack_float(memory, number, part.optional, place, reader)?
+            }
             Form::Int(number) => {
                 let value = unpack_number(memory, number, reader)?;
                 memory.write(place, value)?;
@@ -114,6 +117,22 @@ fn unpack_number(
         word |= memory.read(at(address, 1))? << (64 - 8 * skipped);
     }
     number.read(word).ok_or(BAD)
+}
+
+#[inline(never)]
+fn unpack_float(
+    memory: &mut Memory<impl Role>,
+    number: Number,
+    is_optional: bool,
+    place: u64,
+    reader: &mut Reader,
+) -> Result<(), Stop> {
+    let float = floats::widen(number, unpack_number(memory, number.integer(), reader)?)?;
+    if !is_optional {
+        return memory.write(place, float.ok_or(BAD)?);
+    }
+    memory.write(place, u64::from(float.is_some()))?;
+    memory.write(at(place, 1), float.unwrap_or(0))
 }
 
 /// The number of bytes or elements that follow; none for -1 where that stands for an option without a value.

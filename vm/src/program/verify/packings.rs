@@ -37,6 +37,7 @@ fn fits(program: &Program, index: usize, ty: TypeId, part: Part) -> bool {
             Form::Bytes(length) | Form::Text(length) | Form::List(length, _) => {
                 matches!(length, Length::Before(number) if number.signed)
             }
+            Form::Int(number) => number.is_float(),
             _ => false,
         };
         if !is_option || !has_none {
@@ -47,6 +48,9 @@ fn fits(program: &Program, index: usize, ty: TypeId, part: Part) -> bool {
     let word = leaf(types, ty, offset).and_then(|ty| types.get(ty));
     match (part.form, word) {
         (Form::Int(number), Some(Type::Int)) => is_number(number),
+        (Form::Int(number), Some(Type::Float)) => [4, 8]
+            .map(|size| Number::float(size, number.little_endian))
+            .contains(&number),
         (Form::Bool, Some(Type::Bool)) => true,
         (Form::Bytes(length), Some(Type::Bytes)) | (Form::Text(length), Some(Type::Text)) => {
             is_length(length)

@@ -17,7 +17,7 @@ const TEXT_FUEL: u64 = 16;
 /// Checks that the processor rounds to the nearest number and keeps very small numbers. Both lanes obey the same control
 /// register, so a flipped bit in it, or a library of the host that changes it, would give both the same wrong result.
 #[inline]
-fn check_rounding() -> Result<(), Stop> {
+pub(crate) fn check_rounding() -> Result<(), Stop> {
     let unknown = |number: f64| f64::from_bits(opaque(number.to_bits()));
     let (one, least, most_of_a_step) = (
         unknown(1.0),
@@ -38,13 +38,13 @@ fn check_rounding() -> Result<(), Stop> {
 
 /// The operand of a calculation.
 #[inline]
-fn operand(bits: u64) -> Result<Float, Stop> {
+pub(super) fn operand(bits: u64) -> Result<Float, Stop> {
     Float::from_bits(bits).ok_or(NOT_A_NUMBER)
 }
 
 /// The word for the result of a calculation. The check follows it, so it also sees a fault during the calculation.
 #[inline]
-fn result(number: Option<Float>) -> Result<u64, Stop> {
+pub(super) fn result(number: Option<Float>) -> Result<u64, Stop> {
     let bits = number.map(|number| opaque(number.to_bits()));
     check_rounding()?;
     bits.ok_or(NOT_A_NUMBER)
@@ -125,6 +125,26 @@ pub(super) fn float_to_scientific<R: Role>(
     memory.charge(TEXT_FUEL + digits)?;
     let text = format!("{:.*e}", digits as usize - 1, operand(a)?.get());
     check_rounding()?;
+    bytes::new(memory, text.as_bytes())
+}
+
+pub(super) fn float_to_fixed<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [a, places, _]: Words,
+) -> Result<u64, Stop> {
+    if places > 40 {
+        return Err(Stop::error(ErrorCode::BadArgument));
+    }
+    let text = format!("{:.*}", places as usize, operand(a)?.get());
+    memory.charge(TEXT_FUEL + text.len() as u64)?;
+    check_rounding()?;
+    // A number that is rounded to zero loses its sign.
+    let is_zero = text.bytes().all(|byte| b"-0.".contains(&byte));
+    let text = if is_zero {
+        text.trim_start_matches('-')
+    } else {
+        &text
+    };
     bytes::new(memory, text.as_bytes())
 }
 

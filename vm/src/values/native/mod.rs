@@ -1,13 +1,16 @@
 //! The code of the native functions, which `program/natives.rs` lists.
 //!
 //! A function takes words as registers hold them, and returns a word or a runtime error. Each lane calls it on its own
-//! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs` and
-//! `extension.rs`, the result depends only on the arguments.
+//! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs`,
+//! `failure.rs` and `extension.rs`, the result depends only on the arguments.
 
 mod counted;
+mod decimal;
 mod extension;
+mod failure;
 mod float;
 mod hash;
+mod math;
 mod number;
 mod observed;
 #[cfg(pasc_threaded)]
@@ -20,6 +23,7 @@ use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::memory::{Memory, Role};
 use crate::program::natives::{FIRST_EXTENSION, MAX_NATIVE_ARGUMENTS, native_table};
+pub(crate) use float::check_rounding;
 use range::ByteRange;
 use smallvec::SmallVec;
 

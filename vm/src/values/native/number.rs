@@ -21,13 +21,6 @@ on_words! {
     bit_xor(a, b) a ^ b;
 }
 
-pub(super) fn fail<R: Role>(_: &mut Memory<'_, R>, _: Words) -> Result<u64, Stop> {
-    Err(Stop::error(ErrorCode::Assertion))
-}
-
-/// The message stays in its register, where the description of the error finds it.
-pub(super) use fail as fail_with;
-
 /// The number of places of a shift.
 fn places(by: u64) -> Result<u32, Stop> {
     if by < 64 {

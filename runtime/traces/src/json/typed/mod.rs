@@ -38,7 +38,7 @@ const MAX_DEFAULT_BYTES: usize = 1 << 27;
 pub(crate) enum Origin {
     /// A parameter, or a call of the library.
     Setting,
-    /// A message of a trace. Integers may be in quotes, decimals may be numbers, and options may be left out.
+    /// A message of a trace. Integers may be in quotes, and options may be left out.
     Trace,
     /// A message that a run is expected to send.
     Expected,
@@ -57,6 +57,8 @@ pub(crate) struct Context<'p> {
     is_text: bool,
     /// The memory of the defaults so far.
     default_bytes: Cell<usize>,
+    /// The most significant digits of a `Decimal` that has been read from a float, and so may have been rounded.
+    pub(super) float_digits: Cell<usize>,
 }
 
 impl<'p> Context<'p> {
@@ -71,6 +73,7 @@ impl<'p> Context<'p> {
             origin,
             is_text: false,
             default_bytes: Cell::new(0),
+            float_digits: Cell::new(0),
         }
     }
 
@@ -313,6 +316,15 @@ impl<'a> Typed<'a> {
         if json.starts_with(['{', 'n']) {
             return self.nested(json);
         }
+        if !self.context.is_text && !json.starts_with('"') && json.contains(['.', 'e']) {
+            let digits = json
+                .split('e')
+                .next()
+                .unwrap_or(json)
+                .replace(['-', '.'], "");
+            let most = &self.context.float_digits;
+            most.set(most.get().max(digits.trim_matches('0').len().max(1)));
+        }
         let text = Raw::Json(json).text().or_else(refuse)?;
         let parts = spelling::numbers::Number::plain(&text).and_then(|number| number.decimal());
         let parts =
@@ -426,7 +438,7 @@ impl<'de> DeserializeSeed<'de> for Typed<'_> {
             Some(ty @ (Type::Int | Type::Duration | Type::Float)) if context.is_text => {
                 Ok(self.written_number(ty, <&RawValue>::deserialize(deserializer)?.get()))
             }
-            Some(ty) if context.origin == Origin::Trace && is_decimal(context.types, ty) => {
+            Some(ty) if is_decimal(context.types, ty) => {
                 Ok(self.decimal(Box::<RawValue>::deserialize(deserializer)?.get()))
             }
             _ => deserializer.deserialize_any(self),

@@ -27,6 +27,9 @@ pub struct CheckArgs {
     /// Print each error and warning as a JSON object on stdout
     #[arg(long)]
     json: bool,
+    /// Exit 1 if there is a warning
+    #[arg(long)]
+    deny_warnings: bool,
 }
 
 /// Checks the files, also those in folders. An error in one does not stop the check.
@@ -36,6 +39,7 @@ pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     let mut checker = Checker {
         json: args.json.then(Standard::new),
         shown: Shown::default(),
+        warnings: 0,
         listed: files.iter().map(|file| canonical(file)).collect(),
         compiled: BTreeSet::new(),
         covered: BTreeSet::new(),
@@ -64,6 +68,15 @@ pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
         left.retain(|file| !round.contains(file) && !checker.covered.contains(&canonical(file)));
     }
     checker.json.map_or(Ok(()), |mut out| out.flush())?;
+    if code == Code::Done && args.deny_warnings && checker.warnings > 0 {
+        return Err(Failed::new(
+            Code::Found,
+            format!(
+                "`--deny-warnings` refuses {}",
+                count(checker.warnings, "warning")
+            ),
+        ));
+    }
     if code == Code::Done {
         say(format!("{} without errors", count(files.len(), "file")));
     }
@@ -75,6 +88,8 @@ struct Checker<'a> {
     /// Where findings go as objects, if they are not for people.
     json: Option<Standard>,
     shown: Shown,
+    /// How many warnings have been shown.
+    warnings: usize,
     /// The files to be checked. Of other modules, only what these use is checked.
     listed: BTreeSet<PathBuf>,
     /// The files that were part of a program without errors.
@@ -113,6 +128,7 @@ impl Checker<'_> {
             self.cover(files.map(path_of).collect(), &broken.collect::<Vec<_>>());
         }
         let new = &self.shown.select(path, &source, found);
+        self.warnings += new.iter().filter(|found| !found.is_error()).count();
         match &mut self.json {
             Some(out) => diagnostics::write(new, &source, out)?,
             None => load::show(new, &source),

@@ -1,0 +1,16 @@
+//! The functions and constants that the modules had in 0.1.2. This list never changes.
+
+/// Each module's name with a colon, followed by its members.
+const MEMBERS: &str = include_str!("released.txt");
+
+/// Whether `module.name` means the module's member even if the program has a value named `module` with such a field or method. It does
+/// for the members of 0.1.2, because programs may rely on that. Later members give way.
+pub fn hides_members(module: &str, name: &str) -> bool {
+    let words = MEMBERS
+        .split_whitespace()
+        .skip_while(|word| word.strip_suffix(':') != Some(module));
+    words
+        .skip(1)
+        .take_while(|word| !word.ends_with(':'))
+        .any(|word| word == name)
+}
