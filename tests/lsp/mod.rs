@@ -3,6 +3,8 @@
 mod client;
 mod equivalence;
 mod files;
+mod fixes;
 mod names;
 mod protocol;
 mod rename;
+mod signatures;

@@ -81,7 +81,7 @@ fn check(program: &Program) -> Vec<pasc_lang::Diagnostic> {
 }
 
 /// A diagnostic as the editor takes it, and its file.
-fn convert<'p>(
+pub(crate) fn convert<'p>(
     program: &'p Program,
     found: &pasc_lang::Diagnostic,
 ) -> Option<(&'p Document, Diagnostic)> {

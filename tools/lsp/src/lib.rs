@@ -4,10 +4,12 @@
 //! so typing never builds up a backlog. A bad message gets an error, and the server continues.
 
 mod diagnostics;
+mod fixes;
 mod library;
 mod queries;
 mod references;
 mod server;
+mod signatures;
 mod symbols;
 mod text;
 mod transport;

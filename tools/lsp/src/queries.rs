@@ -1,10 +1,10 @@
 //! Answers the requests about a file. A request about a file that cannot be read has an empty answer.
 
-use crate::library;
 use crate::workspace::{Document, Program, Workspace};
+use crate::{library, signatures};
 use lsp_types::{
     CompletionItem, CompletionItemKind, Documentation, Hover, HoverContents, Location,
-    MarkupContent, MarkupKind, TextDocumentPositionParams, TextEdit, Uri,
+    MarkupContent, MarkupKind, SignatureHelp, TextDocumentPositionParams, TextEdit, Uri,
 };
 use pasc_lang::editor::{Cursor, File, Kind, Symbol, format_what_parses};
 
@@ -55,6 +55,16 @@ impl Queries<'_> {
         })
     }
 
+    pub(crate) fn signature(
+        &mut self,
+        place: &TextDocumentPositionParams,
+    ) -> Option<SignatureHelp> {
+        self.at(place, |cursor, _, _| {
+            let (symbol, argument) = cursor.call()?;
+            Some(signatures::help(&symbol, argument))
+        })
+    }
+
     pub(crate) fn formatting(&mut self, uri: &Uri) -> Option<Vec<TextEdit>> {
         let text = &self.workspace.document(uri)?.text;
         Some(text.edits(&format_what_parses(&text.content)))
@@ -77,7 +87,7 @@ impl Queries<'_> {
     }
 }
 
-fn markdown(text: &str) -> MarkupContent {
+pub(crate) fn markdown(text: &str) -> MarkupContent {
     MarkupContent {
         kind: MarkupKind::Markdown,
         value: text.to_owned(),

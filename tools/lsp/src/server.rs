@@ -4,15 +4,15 @@ use crate::diagnostics::Diagnostics;
 use crate::queries::Queries;
 use crate::text::Text;
 use crate::workspace::{Document, Workspace};
-use crate::{references, symbols, uri};
+use crate::{fixes, references, symbols, uri};
 use lsp_server::{ErrorCode, Message, Notification, Request, Response};
 use lsp_types::notification::{self, Notification as _};
 use lsp_types::request::{self, Request as _};
 use lsp_types::{
     CompletionOptions, DidChangeTextDocumentParams, DidCloseTextDocumentParams,
     DidOpenTextDocumentParams, DocumentSymbolParams, InitializeResult, MessageType, OneOf,
-    RenameOptions, ServerCapabilities, ServerInfo, ShowMessageParams, TextDocumentIdentifier,
-    TextDocumentSyncKind, TextDocumentSyncOptions, WorkspaceSymbolParams,
+    RenameOptions, ServerCapabilities, ServerInfo, ShowMessageParams, SignatureHelpOptions,
+    TextDocumentIdentifier, TextDocumentSyncKind, TextDocumentSyncOptions, WorkspaceSymbolParams,
 };
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
@@ -169,6 +169,10 @@ impl<'a, W: Write> Server<'a, W> {
             (_, request::HoverRequest::METHOD) => json!(queries.hover(&parse(params)?)),
             (_, request::GotoDefinition::METHOD) => json!(queries.definition(&parse(params)?)),
             (_, request::Completion::METHOD) => json!(queries.completion(&parse(params)?)),
+            (_, request::SignatureHelpRequest::METHOD) => json!(queries.signature(&parse(params)?)),
+            (_, request::CodeActionRequest::METHOD) => {
+                json!(fixes::quick_fixes(&mut self.workspace, &parse(params)?))
+            }
             (_, request::Formatting::METHOD) => {
                 // The layout is fixed, so the editor's options do not matter.
                 let document = params.get("textDocument").cloned().unwrap_or_default();
@@ -299,6 +303,11 @@ fn initialize_result() -> InitializeResult {
                 trigger_characters: Some(vec![".".to_owned()]),
                 ..CompletionOptions::default()
             }),
+            signature_help_provider: Some(SignatureHelpOptions {
+                trigger_characters: Some(vec!["(".to_owned(), ",".to_owned()]),
+                ..SignatureHelpOptions::default()
+            }),
+            code_action_provider: Some(true.into()),
             ..ServerCapabilities::default()
         },
         server_info: Some(ServerInfo {
