@@ -2,6 +2,7 @@
 
 #![allow(clippy::unwrap_used)]
 
+mod cause;
 mod exact;
 mod quiet;
 mod reference;

@@ -4,6 +4,7 @@
 //! This file finds, reads and compares listing files. `docs/learning/listings.md` says what their text promises.
 
 mod allocations;
+mod cause;
 mod code;
 mod distinct;
 mod interface;
@@ -146,9 +147,10 @@ pub fn compare_in(style: Style, file: &str, now: &str) -> Result<Option<Changes>
     let first = header.lines().count() + 3;
     let lines = |text| str::lines(text).collect::<Vec<_>>();
     let found = difference::between_in(style, &lines(kept), &lines(now), first);
-    Ok(found.map(|lines| Changes {
-        summary: summary(&sections(kept), &sections(now)),
-        lines,
+    Ok(found.map(|lines| {
+        let (kept, now) = (sections(kept), sections(now));
+        let summary = summary(&kept, &now) + cause::outside_the_program(&kept, &now).unwrap_or("");
+        Changes { summary, lines }
     }))
 }
 
