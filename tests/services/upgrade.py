@@ -29,6 +29,13 @@ on Fail { total = bytes.framed(b"", total + 9).len() }
 on Read { reply Total { total, upgrades } }
 on upgrade { upgrades += 1 }
 """
+# This compiles to native functions that members of earlier releases do not know.
+INTEREST = "owed = decimal.mul(decimal.add(owed, decimal.of(1, 0)), decimal.of(99, 2), 6, Rounding.HalfEven)"
+WITH_DECIMALS = (
+    PROGRAM.replace("use std.bytes", "use std.bytes\nuse std.decimal")
+    .replace("state { ", "state { owed: Decimal = decimal.zero, ")
+    .replace("on Add {", "on Add {\n" + INTEREST)
+)
 # The members compare their states every second.
 COMPARING_SECONDS = 2.5
 
@@ -36,10 +43,12 @@ COMPARING_SECONDS = 2.5
 def main() -> None:
     parser = argument_parser(__doc__)
     add_release(parser)
-    old = release(parser.parse_args().release)
+    commit = parser.parse_args().release
+    old = release(commit)
     isolate()
     program = new_directory("program") / "counter.pasc"
-    program.write_text(PROGRAM)
+    # That release has no `std.decimal`.
+    program.write_text(PROGRAM if commit == "f147907" else WITH_DECIMALS)
     with serving(Service(program, count=1).members) as [fresh]:
         latest = wait_for("the version that this pasc builds", lambda: fresh.metric("program_version"))
     service, numbers = Service(program), itertools.count()
