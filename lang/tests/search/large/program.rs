@@ -8,7 +8,7 @@ use pasc_vm::seeded::SplitMix64;
 use super::forms::FORMS;
 use super::generator::Theme::{Effects, Numbers, Values};
 use super::generator::{Body, Function, Generator, Variable};
-use super::types::{BOOL, BYTES, INT, Kind, TEXT, Ty, Types};
+use super::types::{BOOL, BYTES, DECIMAL, INT, Kind, TEXT, Ty, Types};
 
 const HANDLERS: usize = 16;
 /// How often each handler's message is sent.
@@ -170,7 +170,9 @@ impl Generator {
         let (word, values) = (self.pick(&["const", "param"]), self.types.domain(ty));
         let mut fixed = self.variable(ty, false, true);
         let name = fixed.text.replace('v', "c");
-        file.text += &format!("{word} {name}: {} = {}\n", self.types.name(ty), values[0]);
+        // A constant cannot call the function that makes a literal a `Decimal`.
+        let value = values[0].replace(&format!("lib.as{DECIMAL}("), "(");
+        file.text += &format!("{word} {name}: {} = {value}\n", self.types.name(ty));
         fixed.text = format!("{prefix}{name}");
         file.globals.push(fixed);
         if self.chance(60) {

@@ -53,6 +53,7 @@ pub(super) const INT: Ty = 0;
 pub(super) const BOOL: Ty = 1;
 pub(super) const TEXT: Ty = 2;
 pub(super) const BYTES: Ty = 3;
+pub(super) const DECIMAL: Ty = 7;
 
 /// One step from a value to a part of it.
 #[derive(Clone)]
