@@ -14,6 +14,7 @@ from datetime import UTC, date, datetime, timedelta
 from pathlib import Path
 
 import mpmath
+
 from harness import PASC, verdict
 
 EPOCH, MICROSECOND = datetime(1970, 1, 1, tzinfo=UTC), timedelta(microseconds=1)
@@ -131,7 +132,7 @@ def format_result(operation, a="0", n=0):
 
 
 def math_case():
-    name = random.choice("exp ln log2 log10 sin cos tan asin acos atan pow atan2".split())
+    name = random.choice(["exp", "ln", "log2", "log10", "sin", "cos", "tan", "asin", "acos", "atan", "pow", "atan2"])
     a = random.uniform(-1, 1) if name in ("asin", "acos") else any_float(700)
     a = max(-800.0, min(a, 800.0)) if name == "exp" else abs(a) if name in ("ln", "log2", "log10", "pow") else a
     return {"operation": "math." + name, "a": repr(a or 1.0), "b": repr(max(-400.0, min(any_float(20), 400.0)) or 2.0)}

@@ -10,7 +10,7 @@ use sha2::{Digest, Sha256};
 
 use super::names::{InModule, Local};
 use super::operators::binary;
-use super::places::Reach;
+use super::places::{Reach, Step};
 use super::process::Evaluator;
 use super::value::Value;
 use super::{Result, Stop, collections, decimals, formats, scalars};
@@ -202,6 +202,11 @@ impl<'p> Evaluator<'p> {
             let (is_list, length) = (matches!(before, Value::List(_)), before.len() as i64);
             drop(before);
             let result = collections::change(self.changeable(&place)?, name, &arguments)?;
+            if let ("insert", [key, _], false) = (name, &arguments[..], is_list) {
+                // This is the assignment `m[key] = value`.
+                self.note_replaced(&place.then(Step::Index(key.clone())), &Reach::All);
+                return Ok(result);
+            }
             let reach = match name {
                 "clear" | "pop_front" | "push_front" => Reach::All,
                 "pop" if is_list => Reach::From(length - 1),
