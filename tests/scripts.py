@@ -150,6 +150,7 @@ LONG = {
         "benches/figures.py cost",
         "benches/storage.py 20",
         "benches/traces.py --messages 1000 --rounds 1",
+        "benches/everyday.py --rounds 1",
         "benches/files.py --megabytes 1",
         "benches/whole_run.py --samples 40",
         "benches/deploys.py --entries 100000",
