@@ -2,7 +2,7 @@
 //!
 //! The compiler has no known miscompile, so the tests compile the two builds from slightly different sources.
 
-use crate::common::{folder, pasc, text};
+use crate::common::{file, folder, pasc, text};
 use pasc_compare::{Builds, Effort, Tally};
 use pasc_lang::{SourceFile, compile, compile_tests, compile_tests_unoptimised};
 use pasc_run::test::FailedTest;
@@ -295,4 +295,20 @@ fn an_unoptimised_build_has_other_code_and_does_the_same() {
             ran.err
         );
     }
+}
+
+#[test]
+fn a_test_that_prints_its_variables_is_still_compared() {
+    let program = "message M { n: int }\non M(m) { reply m }\n";
+    let test = "test \"x\" { send M { n: 1 } from \"a\"; let m = expect M; debug(m.n) }\n";
+    let folder = folder("compare_debug");
+    file(&folder, "echo.pasc", format!("{program}{test}"));
+    // These two files share a build.
+    for name in ["a.test.pasc", "b.test.pasc"] {
+        file(&folder, name, format!("use \"./echo.pasc\"\n{test}"));
+    }
+    let ran = pasc(&["test", &text(&folder)]);
+    let said = ran.out + &ran.err;
+    assert!(ran.code == 0 && !said.contains("not compared"), "{said}");
+    assert_eq!(said.matches("m.n = 1").count(), 3, "{said}");
 }

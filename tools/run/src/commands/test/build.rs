@@ -67,7 +67,7 @@ impl Build {
             tested,
             unoptimised: None,
         };
-        if compares && let Err(why) = build.add_unoptimised(Extras::default()) {
+        if compares && let Err(why) = build.add_unoptimised(extras()) {
             note_not_compared(source, &why);
         }
         build
@@ -79,12 +79,11 @@ impl Build {
 
     /// Compiles the source of a [`testing::Joint`]. If anything goes wrong, each file gets its own build, which reports it.
     pub(super) fn of_joint(source: SourceFile, settings: &Settings) -> Option<Build> {
-        let with_joint = |extras| Extras {
+        let extras = Extras {
             joint: true,
-            ..extras
+            ..extras()
         };
-        let mut tested =
-            testing::compile_tests(&source, settings.optimises, with_joint(extras())).ok()?;
+        let mut tested = testing::compile_tests(&source, settings.optimises, extras).ok()?;
         source.name_files(&mut tested.program);
         let mut build = Build {
             source,
@@ -92,7 +91,7 @@ impl Build {
             unoptimised: None,
         };
         if settings.effort.is_some() {
-            build.add_unoptimised(with_joint(Extras::default())).ok()?;
+            build.add_unoptimised(extras).ok()?;
         }
         let is_intact =
             build.tested.program.is_intact() && build.unoptimised.iter().all(Program::is_intact);
@@ -100,6 +99,8 @@ impl Build {
     }
 
     /// The unoptimised build can exceed a limit of the compiler. The error says why there is none.
+    ///
+    /// Both builds need the same `extras`: a step gets only the variables that its code uses, including those in `debug`.
     fn add_unoptimised(&mut self, extras: Extras) -> Result<(), String> {
         let mut program = match testing::compile_tests(&self.source, false, extras) {
             Ok(compiled) => compiled.program,
