@@ -50,6 +50,9 @@ impl Checker<'_> {
                     None
                 }
             };
+            if value.is_none() {
+                checker.scope.note_rejected(last.span);
+            }
             let mut statements = statements?;
             statements.extend(checker.reach(last.span));
             Some(Block::with_value(statements, value?))
@@ -71,7 +74,10 @@ impl Checker<'_> {
             if index > 0 {
                 self.reached(&statements[index - 1], statement.span);
             }
-            complete &= self.statement(statement, &mut typed).is_some();
+            if self.statement(statement, &mut typed).is_none() {
+                self.scope.note_rejected(statement.span);
+                complete = false;
+            }
         }
         if !complete {
             self.scope.remains = Some(Block::new(typed));
@@ -92,6 +98,22 @@ impl Checker<'_> {
         };
         let message = format!("this never runs because of {after}");
         self.report(Diagnostic::new(&codes::UNREACHABLE, span, message));
+    }
+}
+
+/// Whether the expression at `span` would be the value of the block, if the block had one.
+pub(super) fn ends_with(block: &ast::Block, span: Span) -> bool {
+    let is_end = |block: &ast::Block| ends_with(block, span);
+    match block.statements.last().map(|last| &last.kind) {
+        Some(ast::StatementKind::Expr(value)) => value.span == span,
+        Some(ast::StatementKind::If(value)) => value.otherwise.as_ref().is_some_and(|otherwise| {
+            is_end(otherwise) || value.arms.iter().any(|arm| is_end(&arm.1))
+        }),
+        Some(ast::StatementKind::Match(value)) => value.arms.iter().any(|arm| is_end(&arm.body)),
+        Some(ast::StatementKind::Attempt(value)) => {
+            is_end(&value.body) || value.otherwise.as_ref().is_some_and(is_end)
+        }
+        _ => false,
     }
 }
 

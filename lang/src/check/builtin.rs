@@ -225,6 +225,7 @@ impl Checker<'_> {
             }
             "all" | "any" | "sum" => {
                 if let [values] = arguments {
+                    let values = self.expr(values, None)?;
                     return self.quantified_values(name, values, span);
                 }
                 let message = format!("`{}` takes one collection", name.text);

@@ -275,13 +275,7 @@ impl<'a> Checker<'a> {
         found: usize,
         declared: Option<Span>,
     ) {
-        let plural = if expected == 1 {
-            "argument"
-        } else {
-            "arguments"
-        };
-        let message = format!("`{}` takes {expected} {plural}, not {found}", name.text);
-        let mut diagnostic = Diagnostic::new(&codes::WRONG_COUNT, name.span, message);
+        let mut diagnostic = count_error(name, expected, found);
         if let Some(declared) = declared {
             diagnostic = diagnostic.label(declared, "declared here");
         }
@@ -293,7 +287,7 @@ impl<'a> Checker<'a> {
         if value.ty == ty {
             return Some(value);
         }
-        self.same_type(ty, value.ty, value.span).and(None)
+        self.has_type(ty, &value, value.span).and(None)
     }
 
     /// The types for which a generic function is called: those of its arguments, or else of the
@@ -496,6 +490,17 @@ impl<'a> Checker<'a> {
         }
         result
     }
+}
+
+/// The error for a call with the wrong number of arguments.
+pub(super) fn count_error(name: &ast::Name, expected: usize, found: usize) -> Diagnostic {
+    let plural = if expected == 1 {
+        "argument"
+    } else {
+        "arguments"
+    };
+    let message = format!("`{}` takes {expected} {plural}, not {found}", name.text);
+    Diagnostic::new(&codes::WRONG_COUNT, name.span, message)
 }
 
 /// Whether a type as it is written depends on one of these parameters.

@@ -15,7 +15,7 @@ impl Checker<'_> {
     /// The expression, which must have this type.
     pub(super) fn expr_of(&mut self, expr: &ast::Expr, ty: TypeId) -> Option<Expr> {
         let typed = self.expr(expr, Some(ty))?;
-        self.same_type(ty, typed.ty, expr.span)?;
+        self.has_type(ty, &typed, expr.span)?;
         Some(typed)
     }
 
@@ -32,83 +32,6 @@ impl Checker<'_> {
         for part in parts {
             self.expr(part, None);
         }
-    }
-
-    /// Reports a value of another type than the expected one.
-    pub(super) fn same_type(&mut self, expected: TypeId, found: TypeId, span: Span) -> Option<()> {
-        if expected == found {
-            return Some(());
-        }
-        let is_quotient = found == self.names.basic.int
-            && self.has_fractions(expected)
-            && self.source.slice(span).contains('/');
-        let hint = if is_quotient {
-            let method = if self.is_decimal(expected) {
-                "to_decimal"
-            } else {
-                "to_float"
-            };
-            Some(format!(
-                "dividing an `int` drops the fraction, so convert first: `a.{method}() / b.{method}()`"
-            ))
-        } else {
-            self.conversion(expected, found)
-        };
-        self.reject(self.mismatch(expected, found, span).maybe_hint(hint))
-    }
-
-    /// How a value of one type becomes one of the type that is expected.
-    pub(super) fn conversion(&self, expected: TypeId, found: TypeId) -> Option<String> {
-        let basic = self.names.basic;
-        if self.option_value(expected) == Some(found) {
-            return Some("wrap it: `some(…)`".to_string());
-        }
-        if self.option_value(found) == Some(expected) {
-            return Some("unwrap it with `if let some(x) = …` or `.get_or(…)`".to_string());
-        }
-        if expected == basic.address && self.message_of(found).is_some() {
-            return Some("the receiver comes first: `send address, Message { … }`".to_string());
-        }
-        let hint = match (self.types().get(expected), self.types().get(found)) {
-            (Some(Type::Bool), Some(Type::Option { .. })) => {
-                "check it with `if let some(x) = …` or `.is_some()`"
-            }
-            (Some(Type::Bool), Some(Type::Int)) => "compare the number: `x != 0`",
-            (Some(Type::Float), Some(Type::Int)) => "convert it with `.to_float()`",
-            (Some(Type::Float), _) if self.is_decimal(found) => {
-                "to stay exact, declare the other value as in `var total: Decimal = 0`; otherwise convert this one, as in `amount.to_float()`"
-            }
-            (_, Some(Type::Int)) if self.is_decimal(expected) => "convert it with `.to_decimal()`",
-            (_, Some(Type::Float)) if self.is_decimal(expected) => {
-                "a literal is exact only if it is declared as in `let rate: Decimal = 0.075`; round a computed `float` with `.to_decimal(places)`"
-            }
-            (_, Some(Type::Text)) if self.is_decimal(expected) => {
-                "write the number without quotes, or read a text with `decimal.parse(t)`"
-            }
-            (Some(Type::Int), _) if self.has_fractions(found) => {
-                "to keep the fraction, give the other value this type; to drop it, use `.to_int()`"
-            }
-            (Some(Type::Text), _) if found == basic.int || self.has_fractions(found) => {
-                "convert it with `.to_text()`"
-            }
-            _ if self.type_name(expected) == self.type_name(found) => {
-                "the program and a standard module each have a type with this name; rename yours"
-            }
-            _ if self.is_decimal(found) => return None,
-            (Some(Type::Duration), Some(Type::Int)) => {
-                "add a unit, such as `5s` or `50ms`, or multiply by one: `n * 1s`"
-            }
-            (Some(&Type::List { element }), _) if element == found => {
-                "write a list: `[x]`; to add one element, use `.push(x)`"
-            }
-            (_, Some(Type::Record { fields, .. })) if expected != basic.bool => {
-                let mut fields = fields.iter().filter(|field| field.ty == expected);
-                let name = &fields.next()?.name;
-                return Some(format!("use one of its fields, such as `.{name}`"));
-            }
-            _ => return None,
-        };
-        Some(hint.to_string())
     }
 
     /// The expression, which must have this type if it is known.
@@ -133,7 +56,10 @@ impl Checker<'_> {
     pub(super) fn expr(&mut self, expr: &ast::Expr, hint: Option<TypeId>) -> Option<Expr> {
         let hint = hint.or_else(|| self.own_type(expr));
         self.watch_expression(expr, hint);
-        let checked = self.lower(expr, hint)?;
+        let Some(checked) = self.lower(expr, hint) else {
+            self.scope.note_rejected(expr.span);
+            return None;
+        };
         self.note_type(expr, checked.ty);
         Some(checked)
     }
@@ -318,11 +244,21 @@ impl Checker<'_> {
             Some(&Type::List { element }) => return Some((self.names.basic.int, element)),
             _ => {}
         }
+        let hint = match self.types().get(ty) {
+            // Reading a byte does not get here.
+            Some(Type::Bytes) => {
+                let message = "bytes cannot be changed in place";
+                let hint = "build new bytes: `b = b[..i] + x.to_be(1) + b[i + 1..]`";
+                return self
+                    .reject(Diagnostic::new(&codes::NOT_A_COLLECTION, span, message).hint(hint));
+            }
+            Some(Type::Text) => {
+                "only maps, lists and bytes can be indexed; `text.chars(t)`, from `std.text`, gives a list of characters"
+            }
+            _ => "only maps, lists and bytes can be indexed",
+        };
         let message = format!("cannot index into `{}`", self.type_name(ty));
-        self.reject(
-            Diagnostic::new(&codes::NOT_A_COLLECTION, span, message)
-                .hint("only maps, lists and bytes can be indexed"),
-        )
+        self.reject(Diagnostic::new(&codes::NOT_A_COLLECTION, span, message).hint(hint))
     }
 
     pub(super) fn number(&self, value: i64, span: Span) -> Expr {

@@ -180,7 +180,9 @@ impl<'a> Checker<'a> {
         let (reported, instances) = (self.names.diagnostics.len(), self.functions.instances.len());
         let (dropped, debugged) = (scope.dropped.len(), scope.debugged.len());
         let (used_bytes, watch) = (self.used_bytes, self.watch.take());
+        let rejected = std::mem::take(&mut self.scope.rejected);
         let sketch = self.scoped(check);
+        self.scope.rejected = rejected;
         (self.used_bytes, self.watch) = (used_bytes, watch);
         if self.scope.locals.len() > locals {
             self.scope.locals.truncate(locals);
@@ -375,7 +377,11 @@ impl<'a> Checker<'a> {
     ) -> Option<TypeId> {
         self.is_flexible(collection).then_some(())?;
         let item = self.sketch(item);
-        let context = match self.sketch(collection).form() {
+        let collection_sketch = self.sketch(collection);
+        if matches!(collection_sketch, Sketch::Text) {
+            return None;
+        }
+        let context = match collection_sketch.form() {
             Some(Form::List) => Form::List.with([item]),
             Some(Form::Map) => Form::Map.with([item, Sketch::Unknown]),
             _ => Form::Set.with([item]),
@@ -422,6 +428,12 @@ impl<'a> Checker<'a> {
     ) -> Option<TypeId> {
         use Form::{Braces, List, Map, Set};
         self.is_flexible(base).then_some(())?;
+        if matches!(method, "min" | "max" | "clamp") && self.is_open_number(base) {
+            let bounds = self.common_sketch(arguments);
+            return hint
+                .filter(|ty| self.is_number(*ty))
+                .or_else(|| self.type_with(base, bounds));
+        }
         let form = self.sketch(base).form()?.clone();
         let result = Sketch::from(hint);
         let found = Sketch::from(hint.and_then(|ty| self.option_value(ty)));
@@ -430,6 +442,7 @@ impl<'a> Checker<'a> {
             (List, "contains" | "count" | "index_of", [item]) => List.with([self.sketch(item)]),
             (List, "get_or", [_, default]) => List.with([self.sketch(default).merge(result)]),
             (List, "get" | "first" | "last" | "min" | "max" | "find", _) => List.with([found]),
+            (List, "sum", _) => List.with([result]),
             (List, "sorted" | "reversed" | "to_set" | "filter", _) => List.with([element]),
             (Set | Braces, "contains", [item]) => Set.with([self.sketch(item)]),
             (Set | Braces, "sorted" | "to_list", _) => Set.with([element]),

@@ -74,11 +74,10 @@ impl Checker<'_> {
     pub(super) fn quantified_values(
         &mut self,
         name: &ast::Name,
-        values: &ast::Expr,
+        source: Expr,
         span: Span,
     ) -> Option<Expr> {
         let asked = Asked::of(&name.text)?;
-        let source = self.expr(values, None)?;
         let (ty, in_list) = match self.types().get(source.ty) {
             Some(&Type::List { element }) => (element, true),
             Some(&(Type::Set { element } | Type::OrderedSet { element })) => (element, false),
@@ -91,8 +90,8 @@ impl Checker<'_> {
             }
         };
         self.scoped(|checker| {
-            let item = checker.declare_hidden("item", ty, values.span)?;
-            let body = Expr::local(item, ty, values.span);
+            let item = checker.declare_hidden("item", ty, source.span)?;
+            let body = Expr::local(item, ty, source.span);
             let body = checker.fits_asked(asked, body)?;
             let (key, value) = if in_list {
                 (None, Some(item))

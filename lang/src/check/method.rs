@@ -3,7 +3,7 @@
 use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
-use super::call::Given;
+use super::call::{Given, count_error};
 use super::checker::Checker;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
@@ -92,10 +92,18 @@ impl Checker<'_> {
             return self.pack(base, name, arguments, span);
         }
         let receiver = self.receiver(base.ty);
+        if let Some((expected, hint)) = foreign_signature(receiver, &name.text, arguments.len()) {
+            return self.reject(count_error(name, expected, arguments.len()).hint(hint));
+        }
         let method = match receiver.method(&name.text) {
             None => return self.unknown_method(base.ty, name),
             Some(Method::Call(native)) => {
                 return self.native_method(native, base, name, arguments, span);
+            }
+            Some(Method::Generic(function)) => {
+                let written = arguments.iter().map(Given::Written);
+                let given = [Given::Value(base)].into_iter().chain(written).collect();
+                return self.prelude_value(function, given, name, None, span);
             }
             Some(Method::OfDecimal) => return self.decimal_method(base, name, arguments, span),
             Some(Method::Unpack(native)) => {
@@ -120,6 +128,10 @@ impl Checker<'_> {
                 let function = receiver.prelude_function("to_list");
                 let list = self.prelude_value(&function, given, name, None, span)?;
                 return self.sorted(list, element, arguments, name, span);
+            }
+            ("sum", _) => {
+                let [] = self.arguments(name, arguments)?;
+                return self.quantified_values(name, base, span);
             }
             ("rank", Receiver::Set(key) | Receiver::Map(key, _)) => {
                 let [argument] = self.arguments(name, arguments)?;
@@ -469,4 +481,22 @@ impl Checker<'_> {
             }),
         }
     }
+}
+
+/// For a method that takes `count` arguments only in other languages: the number that it takes here, and a hint.
+fn foreign_signature(
+    receiver: Receiver,
+    name: &str,
+    count: usize,
+) -> Option<(usize, &'static str)> {
+    Some(match (receiver.unordered(), name, count) {
+        (Receiver::Map(..), "get", 2) => (1, "use `.get_or(key, default)`"),
+        (Receiver::List(_), "get", 2) => (1, "use `.get_or(i, default)`"),
+        (Receiver::Decimal, "round", 0) => (1, "for a whole number, use `.round(0)`"),
+        (Receiver::Float, "round", 1) => (
+            0,
+            "for two places, write `(x * 100).round() / 100`, or `\"{x:.2}\"` in a text",
+        ),
+        _ => return None,
+    })
 }

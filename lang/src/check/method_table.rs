@@ -14,6 +14,8 @@ use Method::*;
 pub(super) enum Method {
     /// By a function in `prelude.pasc` that is named after the type and the method, such as `list_get`.
     Prelude,
+    /// By this generic function of the prelude, whose arguments all have the receiver's type.
+    Generic(&'static str),
     /// By a native function, whose first argument is the receiver.
     Call(Native),
     /// By a native function that reads a number from a range of bytes.
@@ -54,6 +56,7 @@ const LIST: Table = &[
     ("reversed", Prelude),
     ("min", Prelude),
     ("max", Prelude),
+    ("sum", Builtin),
     ("to_set", Prelude),
     ("join", Builtin),
     ("retain", Mutating),
@@ -183,6 +186,13 @@ const BYTES: Table = &[
     ("signed_le", Unpack(Native::UnpackSignedLittle)),
 ];
 
+/// What all numbers and durations have.
+const NUMBER: Table = &[
+    ("min", Generic("lesser")),
+    ("max", Generic("larger")),
+    ("clamp", Generic("clamped")),
+];
+
 const INT: Table = &[
     ("to_text", Call(Native::IntToText)),
     ("abs", Prelude),
@@ -249,6 +259,7 @@ pub(super) enum Receiver {
     Int,
     Float,
     Decimal,
+    Duration,
     Other,
 }
 
@@ -265,6 +276,7 @@ impl Receiver {
             Some(Type::Text) => Receiver::Text,
             Some(Type::Bytes) => Receiver::Bytes,
             Some(Type::Int) => Receiver::Int,
+            Some(Type::Duration) => Receiver::Duration,
             _ => Receiver::Other,
         }
     }
@@ -289,9 +301,10 @@ impl Receiver {
             Receiver::Option => ("option", &[OPTION]),
             Receiver::Text => ("text", &[TEXT]),
             Receiver::Bytes => ("bytes", &[BYTES]),
-            Receiver::Int => ("int", &[INT]),
-            Receiver::Float => ("float", &[FLOAT]),
-            Receiver::Decimal => ("decimal", &[DECIMAL]),
+            Receiver::Int => ("int", &[INT, NUMBER]),
+            Receiver::Float => ("float", &[FLOAT, NUMBER]),
+            Receiver::Decimal => ("decimal", &[DECIMAL, NUMBER]),
+            Receiver::Duration => ("duration", &[&[("to_text", Builtin)], NUMBER]),
             Receiver::Other => ("", &[&[("to_text", Builtin)]]),
         }
     }

@@ -34,6 +34,7 @@ mod marks;
 mod method;
 mod method_table;
 mod migration;
+mod mismatch;
 mod modules;
 mod nested;
 mod numbers;

@@ -3,8 +3,10 @@
 use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
+use super::call::Given;
 use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast::{self, BinaryOperator, UnaryOperator};
 use crate::typed::*;
@@ -77,7 +79,7 @@ impl Checker<'_> {
                 }
             }
             Op::In | Op::NotIn => {
-                let contains = self.contains(left, right)?;
+                let contains = self.contains(left, right, span)?;
                 if operator == Op::In {
                     contains
                 } else {
@@ -101,7 +103,7 @@ impl Checker<'_> {
     }
 
     /// `left in right`
-    fn contains(&mut self, left: &ast::Expr, right: &ast::Expr) -> Option<ExprKind> {
+    fn contains(&mut self, left: &ast::Expr, right: &ast::Expr, span: Span) -> Option<ExprKind> {
         let hint = self.searched_type(right, left);
         let Some(right) = self.expr(right, hint) else {
             self.expr(left, None);
@@ -120,6 +122,11 @@ impl Checker<'_> {
             Some(&Type::List { element }) => {
                 let left = self.expr_of(left, element)?;
                 Some(ExprKind::ListContains(left.into(), right.into()))
+            }
+            Some(Type::Text | Type::Bytes) => {
+                let function = self.receiver(right.ty).prelude_function("occurs_in");
+                let given = vec![Given::Written(left), Given::Value(right)];
+                Some(self.library_value(PRELUDE, &function, given, span)?.kind)
             }
             _ => {
                 let message = format!(
@@ -161,6 +168,10 @@ impl Checker<'_> {
                     self.arithmetic(operator, a, span)?;
                     a
                 }
+                (Op::Mul, a, b) if a == basic.int || b == basic.int => {
+                    self.refuse_repetition(if a == basic.int { b } else { a }, span)?;
+                    return self.unlike_operands(&left, &right);
+                }
                 _ => return self.unlike_operands(&left, &right),
             };
             (left, right, ty)
@@ -179,6 +190,19 @@ impl Checker<'_> {
         };
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
         Some(Expr::new(kind, ty, span))
+    }
+
+    /// Reports `*` on a text, bytes or a list, which repeats the value in other languages.
+    pub(super) fn refuse_repetition(&mut self, ty: TypeId, span: Span) -> Option<()> {
+        let hint = match self.types().get(ty) {
+            Some(Type::Text | Type::Bytes) => "to repeat it, use `.repeat(n)`",
+            Some(Type::List { .. }) => {
+                "to repeat an element, use a comprehension: `[x for _ in 0..n]`"
+            }
+            _ => return Some(()),
+        };
+        self.bad_operand(BinaryOperator::Mul, ty, span, hint);
+        None
     }
 
     /// The operands of `*` or `/`. Their types may differ, so only one that is made of number literals takes the type of the other.
@@ -224,7 +248,7 @@ impl Checker<'_> {
             let hint = "a duration can be multiplied and divided by an `int`, as in `d * 3 / 2`";
             return self.reject(self.mismatch(basic.int, wrong.ty, wrong.span).hint(hint));
         }
-        self.same_type(expected, wrong.ty, wrong.span).and(None)
+        self.has_type(expected, wrong, wrong.span).and(None)
     }
 
     /// Two operands of one type. A literal whose type depends on its context takes

@@ -6,6 +6,7 @@ use pasc_vm::types::{Type, TypeId};
 use super::call::Given;
 use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes};
+use crate::mistakes::MAKE_DECIMAL;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -62,6 +63,7 @@ impl Checker<'_> {
         if name.text != "unpack" {
             let message = format!("`{}` has no function `{}`", of.text, name.text);
             let hint = match self.names.near(&name.text, ["unpack"]) {
+                _ if record.is_some_and(|ty| self.is_decimal(ty)) => MAKE_DECIMAL.to_owned(),
                 None => format!("to make a record, write `{} {{ … }}`", of.text),
                 Some(near) => near,
             };

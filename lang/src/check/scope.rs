@@ -136,6 +136,8 @@ pub(super) struct Scope {
     pub(super) sketches: BTreeMap<Span, Sketch>,
     /// The statements without errors of the last block that had some.
     pub(super) remains: Option<Block>,
+    /// The outermost code with errors. The checker may have skipped parts of it.
+    pub(super) rejected: Vec<Span>,
     /// The values that its statements drop.
     pub(super) dropped: Vec<Dropped>,
     /// The values of its `debug` statements.
@@ -167,6 +169,7 @@ impl Scope {
             alias_uses: BTreeMap::new(),
             sketches: BTreeMap::new(),
             remains: None,
+            rejected: Vec::new(),
             dropped: Vec::new(),
             debugged: Vec::new(),
             matched_constants: Vec::new(),
@@ -174,6 +177,12 @@ impl Scope {
             result: None,
             too_many: None,
         }
+    }
+
+    pub(super) fn note_rejected(&mut self, span: Span) {
+        let is_inside = |inner: &mut Span| span.start <= inner.start && inner.end <= span.end;
+        while self.rejected.pop_if(is_inside).is_some() {}
+        self.rejected.push(span);
     }
 
     pub(super) fn find(&self, name: &str) -> Option<LocalId> {

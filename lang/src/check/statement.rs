@@ -1,9 +1,10 @@
 //! Statements.
 
 use pasc_vm::natives::Native;
-use pasc_vm::types::Type;
+use pasc_vm::types::{Type, TypeId};
 
 use super::alias::has_alias;
+use super::block::ends_with;
 use super::branch::Asked;
 use super::checker::Checker;
 use super::dropped::MOVE_THE_MINUS;
@@ -314,7 +315,7 @@ impl Checker<'_> {
             let hint = (!scales || self.is_open_number(value)).then_some(place.ty);
             let value = self.expr(value, hint)?;
             if !scales || value.ty != basic.int {
-                self.same_type(place.ty, value.ty, value.span)?;
+                self.has_type(place.ty, &value, value.span)?;
             }
             return self.decimal_update(place, operator, value, span);
         }
@@ -331,7 +332,12 @@ impl Checker<'_> {
                 value,
             });
         }
-        let value = self.expr_of(value, place.ty);
+        if operator == Some(ast::BinaryOperator::Mul) {
+            self.refuse_repetition(place.ty, span)?;
+        }
+        let value = self
+            .expr(value, Some(place.ty))
+            .filter(|checked| self.fits_place(&place, checked, value.span).is_some());
         Some(match operator {
             None => StatementKind::Assign {
                 place,
@@ -362,8 +368,10 @@ impl Checker<'_> {
         }
         if let Some(call) = self.user_call(value, None) {
             let called = call?;
-            if called.result.is_some() && !self.has_effects(&called) {
-                self.unused_value(value.span);
+            if let Some(ty) = called.result
+                && !self.has_effects(&called)
+            {
+                self.unused_value(value, ty);
             }
             self.forget_places(&called);
             return Some(called.statement());
@@ -381,18 +389,34 @@ impl Checker<'_> {
             }
             return Some(StatementKind::Expr(typed));
         }
-        self.unused_value(value.span);
+        self.unused_value(value, typed.ty);
         None
     }
 
-    fn unused_value(&mut self, span: Span) {
-        // A function without a type of its value.
-        let hint = matches!(self.scope.result, Some(None))
-            .then(|| "to return it, declare the return type of the function: `-> int`".to_string());
-        let is_observed = self.scope.region == Region::Observer;
-        let hint = hint.or(is_observed.then(|| "to discard it, write `let _ = …`".to_string()));
-        let is_negated = self.source.slice(span).starts_with('-');
-        let hint = is_negated.then(|| MOVE_THE_MINUS.to_string()).or(hint);
+    fn unused_value(&mut self, value: &ast::Expr, ty: TypeId) {
+        let span = value.span;
+        let is_result = self.scope.result == Some(None)
+            && self.functions.current.is_some_and(|id| {
+                let index = self.functions.instances[id.0].declared;
+                ends_with(&self.names.functions[index].declared.body, span)
+            });
+        let hint = if self.source.slice(span).starts_with('-') {
+            Some(MOVE_THE_MINUS.to_string())
+        } else if is_result {
+            Some(format!(
+                "to return it, declare the return type of the function: `-> {}`",
+                self.type_name(ty)
+            ))
+        } else if self.scope.region == Region::Observer {
+            Some("to discard it, write `let _ = …`".to_string())
+        } else if matches!(
+            value.kind,
+            ast::ExprKind::Call(..) | ast::ExprKind::Method(..)
+        ) {
+            Some("this call changes nothing in place; assign its result to a variable".to_string())
+        } else {
+            None
+        };
         let message = "this value is not used";
         self.report(Diagnostic::new(&codes::UNUSED_VALUE, span, message).maybe_hint(hint));
     }

@@ -87,6 +87,7 @@ impl Checker<'_> {
             | ExprKind::Int(_)
             | ExprKind::Float(..)
             | ExprKind::Call(..)
+            | ExprKind::Method(..)
             | ExprKind::Quantifier(..) = expr.kind
             && let Some(ty) = self.names.types.get(ty)
         {

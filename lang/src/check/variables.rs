@@ -1,5 +1,7 @@
 //! Variables: declares locals, looks names up, and warns of those that are never used.
 
+use std::collections::BTreeMap;
+
 use pasc_vm::types::{Field, TypeId};
 
 use super::checker::Checker;
@@ -259,14 +261,7 @@ impl Checker<'_> {
                 ),
             );
         }
-        for passed in scope.passed.iter().filter(|passed| !passed.used) {
-            self.unused_variable(&passed.name.text, passed.name.span);
-        }
-        for local in &scope.locals {
-            if !local.used && local.ty.is_some() {
-                self.unused_variable(&local.name, local.span);
-            }
-        }
+        self.warn_of_unused(&scope);
         // A local without a type had an error in its value.
         let known = scope.locals.iter().all(|local| local.ty.is_some());
         if let Some(code) = block.as_ref().or(scope.remains.take().as_ref()) {
@@ -284,6 +279,35 @@ impl Checker<'_> {
             unstable: scope.unstable,
             span,
         })
+    }
+
+    /// In code with an error, any mention of a name after its declaration counts as a use.
+    fn warn_of_unused(&mut self, scope: &Scope) {
+        let mut last_mentions = BTreeMap::new();
+        for span in &scope.rejected {
+            let mut offset = span.start as usize;
+            let code = self.source.slice(*span).as_bytes();
+            for word in code.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_') {
+                last_mentions.insert(word, offset);
+                offset += word.len() + 1;
+            }
+        }
+        let functions = scope
+            .passed
+            .iter()
+            .filter(|passed| !passed.used)
+            .map(|passed| (&passed.name.text, passed.name.span));
+        let locals = scope
+            .locals
+            .iter()
+            .filter(|local| !local.used && local.ty.is_some())
+            .map(|local| (&local.name, local.span));
+        for (name, span) in functions.chain(locals) {
+            let mention = last_mentions.get(name.as_bytes());
+            if mention.is_none_or(|offset| *offset < span.end as usize) {
+                self.unused_variable(name, span);
+            }
+        }
     }
 
     fn unused_variable(&mut self, name: &str, span: Span) {

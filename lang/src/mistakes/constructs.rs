@@ -11,6 +11,7 @@
 //! | `START` | nothing, at the start of a statement |
 //! | `«`, `»` | nothing; the underlined part begins or ends here |
 
+use super::names::{FLOAT_LIMITS, INT_LIMITS};
 use super::outline::Context::{self, *};
 use crate::diagnostics::{ATTRIBUTES, CAPITALIZED_OPTIONS, HASH_COMMENTS};
 
@@ -121,6 +122,19 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
         &[Parameters], &["="]),
     row(("variadic functions", "take a list: `values: list<int>`"),
         &[Parameters], &[".. .", "* NAME", "* * NAME"]),
+    row(("constants for the limits of `float`", FLOAT_LIMITS),
+        &[], &["float|f64|f32|math . INFINITY|NEG_INFINITY|INF|Inf|MAX|MIN|MAX_VALUE",
+            "float|f64|f32 : : INFINITY|NEG_INFINITY|MAX|MIN"]),
+    row(("constants for the limits of `int`", INT_LIMITS),
+        &[], &["int|i64 . MAX|MIN|MAX_VALUE|MIN_VALUE", "int|i64 : : MAX|MIN"]),
+    row((CAPITALS.0, "write the name in lowercase, as in `math.pi`"),
+        &[], &["math . « PI|E"]),
+    row(("type arguments in calls", "leave them out; if the arguments do not decide the type, declare that of the result: `let x: list<int> = …`"),
+        &[], &["NAME « : : <", "NAME « < NAME > (", "NAME « < UPPER > ("]),
+    row(("slices with a colon", "write a slice with two dots, `xs[a..b]`; for a step, use a comprehension"),
+        &[], &["[ « : :", "[ VALUE « : :"]),
+    row(("`::` operator", "use a dot, as in `Role.Leader` or `list.sort_by(…)`; to make a record, write `Point { x: 1 }`"),
+        &[], &[": :"]),
     row(("named arguments", "pass the values in the order of the parameters, or pass a record"),
         &[Arguments], &["NAME :", "NAME ="]),
     row(REFERENCES, &[Parameters, Fields, Top, Variants], &["&", ": « *"]),
@@ -175,16 +189,12 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
         &[Code, Arguments], &["VALUE « ..= » VALUE"]),
     row(("casts", "convert with a method, such as `.to_float()`, `.to_int()` or `.to_text()`"),
         &[], &["as NAME", "as UPPER", "( int|float ) VALUE"]),
-    row(("type arguments in calls", "leave them out; if the arguments do not decide the type, declare that of the result: `let x: list<int> = …`"),
-        &[], &["NAME « : : <", "NAME « < NAME > (", "NAME « < UPPER > ("]),
-    row(("slices with a colon", "write a slice with two dots, `xs[a..b]`; for a step, use a comprehension"),
-        &[], &["[ « : :", "[ VALUE « : :"]),
-    row(("`::` operator", "use a dot, as in `Role.Leader` or `list.sort_by(…)`; to make a record, write `Point { x: 1 }`"),
-        &[], &[": :"]),
     row(("macros", "write lists as `[1, 2]`, texts as `\"total: {total}\"` and checks as `assert condition`"),
         &[], &["NAME ! (", "NAME ! ["]),
+    row(("`^` operator", "for a power, multiply, or use `real.pow(2.0)` on a `float`; for exclusive or, use `a.bit_xor(b)`"),
+        &[Code, Arguments], &["VALUE « ^"]),
     row(("bitwise operators", "use methods such as `a.bit_and(b)`, `a.bit_or(b)`, `a.bit_xor(b)`, `a.shift_left(n)` and `a.shift_right(n)`; for conditions, use `and` and `or`"),
-        &[Code, Arguments], &["VALUE « &", "VALUE « |", "VALUE « ^", "~", "< <", "> >", "< <=", "> >="]),
+        &[Code, Arguments], &["VALUE « &", "VALUE « |", "~", "< <", "> >", "< <=", "> >="]),
     row(("template literals", "use double quotes; texts can contain values: `\"total: {total}\"`"),
         &[], &["`"]),
     row(("`is` operator", "compare with `==`, or use `if let` or `match`"),

@@ -22,6 +22,8 @@ const SIZED: &[&str] = &[
 ];
 const SLICED: &[&str] = &["list", "text", "bytes"];
 const FRACTIONS: &[&str] = &["float", "Decimal"];
+const EXACT: &[&str] = &["int", "Decimal"];
+const DURATIONS: &[&str] = &["duration"];
 const PRINTED: &[&str] = &["int", "float", "Decimal", "bool", "duration", "address"];
 
 /// The types of the receiver, the foreign names with spaces between them, and the hint. In a hint, `xs` is the receiver.
@@ -55,9 +57,15 @@ pub(super) const METHODS: &[(&[&str], &str, &str)] = &[
     (LISTS, "enumerate", "use a loop: `for index, y in xs { … }`"),
     (MAPS, "for_each forEach each iter into_iter items iteritems", "loop over the map: `for k, v in xs { … }`"),
     (LISTS_AND_SETS, "any some all every", "use `any(y > 0 for y in xs)` or `all(y > 0 for y in xs)`"),
-    (LISTS_AND_SETS, "sum", "use `sum(xs)`"),
+    (SETS, "sum", "use `sum(xs)`"),
     (SETS, "min max", "use `min(xs)` or `max(xs)`"),
-    (SLICED, "substring substr slice take skip drop", "use a slice: `xs[a..b]`"),
+    (SLICED, "substring substr slice", "use a slice: `xs[a..b]`, which fails if an index is past the end"),
+    (LISTS, "take limit", "use `list.take(xs, n)`, from `std.list`"),
+    (LISTS, "skip drop", "use `list.drop(xs, n)`, from `std.list`"),
+    (TEXTS, "take", "use `text.take(xs, n)`, from `std.text`"),
+    (TEXTS, "skip drop", "use `text.drop(xs, n)`, from `std.text`"),
+    (&["bytes"], "take", "use a slice: `xs[..min(n, xs.len())]`"),
+    (&["bytes"], "skip drop", "use a slice: `xs[min(n, xs.len())..]`"),
     (OPTIONS, "unwrap_or or_else getOrElse value_or", "use `.get_or(default)`"),
     (OPTIONS, "expect get", "use `xs.unwrap()`, which fails for `none`, or `if let some(y) = xs { … }`"),
     (OPTIONS, "is_empty isEmpty", "use `.is_none()`"),
@@ -75,6 +83,20 @@ pub(super) const METHODS: &[(&[&str], &str, &str)] = &[
     (&["float"], "to_degrees degrees", "use `math.to_degrees(xs)`, from `std.math`"),
     (&["float"], "log", "use `.ln()`, or `.log10()`"),
     (&["float"], "powf powi", "use `.pow(2.0)`"),
+    (FRACTIONS, "trunc", "use `.to_int()`, which drops the fraction"),
+    (&["Decimal"], "floor", "use `xs.round(0, Rounding.Floor)`"),
+    (&["Decimal"], "ceil", "use `xs.round(0, Rounding.Ceiling)`"),
+    (&["int"], "floor ceil round trunc", "an `int` has no fraction, and `/` drops it; to round a quotient, divide floats: `a.to_float() / b.to_float()`"),
+    (EXACT, "pow powi powf", "multiply for an exact result, as in `xs * xs`, or use `xs.to_float().pow(2.0)`"),
+    (EXACT, "sqrt exp ln log2 log10 sin cos tan asin acos atan atan2", "only `float` has this method; convert the number first, as in `x.to_float().sqrt()`"),
+    (TEXTS, "to_decimal parse_decimal toDecimal to_d", "use `decimal.parse(xs)`, from `std.decimal`, which returns an option"),
+    (DURATIONS, "to_seconds seconds secs as_secs as_secs_f64 total_seconds toSeconds to_float to_int", "divide by a unit: `xs / 1s` gives whole seconds, and `(xs / 1us).to_float() / 1e6` keeps the fraction"),
+    (DURATIONS, "to_millis millis as_millis to_milliseconds milliseconds toMillis to_ms", "divide by the unit: `xs / 1ms`"),
+    (DURATIONS, "to_micros micros as_micros to_microseconds microseconds", "divide by the unit: `xs / 1us`"),
+    (DURATIONS, "to_minutes minutes toMinutes", "divide by the unit: `xs / 1m`"),
+    (DURATIONS, "to_hours hours toHours", "divide by the unit: `xs / 1h`"),
+    (DURATIONS, "to_days days toDays", "divide by the unit: `xs / 1d`"),
+    (DURATIONS, "abs", "use `max(xs, -xs)`"),
 ];
 
 /// `before` is the source before the method's name. If the receiver there is a variable or a field, the hint names it.
@@ -95,7 +117,7 @@ pub(super) fn exists(receiver: &str, name: &str) -> bool {
         "clear" => COLLECTIONS,
         "keys" | "values" | "entries" => MAPS,
         "sorted" => LISTS_AND_SETS,
-        "first" | "last" | "pop" => LISTS,
+        "first" | "last" | "pop" | "sum" => LISTS,
         "is_some" | "is_none" | "unwrap" => OPTIONS,
         "to_text" => PRINTED,
         _ => return false,

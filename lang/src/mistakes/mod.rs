@@ -15,16 +15,15 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 
-use crate::diagnostics::{Diagnostic, LACKS, MAX_DIAGNOSTICS, codes, phrases};
+use crate::diagnostics::{Diagnostic, LACKS, codes, phrases};
 use crate::source::SourceFile;
-use around::{Around, is_word};
-use std::collections::BTreeSet;
+use around::Around;
+pub(crate) use names::MAKE_DECIMAL;
 
 /// Adds hints, and drops the errors that only follow from another one.
 pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
     recognise::name_constructs(diagnostics, source);
     drop_closing_quotes(diagnostics, source);
-    drop_doubtful_warnings(diagnostics, source);
     for diagnostic in diagnostics
         .iter_mut()
         .filter(|it| !it.message.starts_with(LACKS))
@@ -67,34 +66,6 @@ fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) {
         names::hint(diagnostic, text, &around)
     };
     diagnostic.hint = hint.or(diagnostic.hint.take());
-}
-
-/// The checker skips the rest of a call that it cannot resolve, and so misses the uses of names there.
-fn drop_doubtful_warnings(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
-    let errors = diagnostics
-        .iter()
-        .filter(|it| {
-            [
-                &codes::UNKNOWN_METHOD,
-                &codes::UNKNOWN_FUNCTION,
-                &codes::UNKNOWN_NAME,
-            ]
-            .contains(&it.code)
-        })
-        .take(MAX_DIAGNOSTICS);
-    let rests = errors.map(|error| {
-        let (file, span) = source.find(error.span);
-        Around::of(file, span).after
-    });
-    let skipped = BTreeSet::from_iter(
-        rests
-            .flat_map(|rest| rest.split("//").take(1))
-            .flat_map(|rest| rest.split(|c| !is_word(c))),
-    );
-    diagnostics.retain(|it| {
-        let (file, span) = source.find(it.span);
-        it.code != &codes::UNUSED_VARIABLE || !skipped.contains(file.slice(span))
-    });
 }
 
 /// A text in single quotes is one mistake, not one for each quote.

@@ -8,6 +8,15 @@ use crate::diagnostics::{Diagnostic, codes, phrases};
 pub(super) const NO_VALUE: &str =
     "there is no null; use an `option<T>`, which is `none` or `some(x)`";
 
+/// What stands for a constructor of `Decimal`.
+pub(crate) const MAKE_DECIMAL: &str = "write a literal, as in `let price: Decimal = 19.99`, or convert with `decimal.parse(t)` or `n.to_decimal()`";
+
+/// What stands for constants such as `f64::MAX`.
+pub(super) const FLOAT_LIMITS: &str =
+    "infinity is `1.0 / 0.0`, and the largest finite `float` is `1.7976931348623157e308`";
+pub(super) const INT_LIMITS: &str =
+    "an `int` ranges from `-9223372036854775808` to `9223372036854775807`";
+
 /// Types under other names.
 pub(super) const TYPES: &[(&[&str], &str)] = &[
     (
@@ -118,15 +127,32 @@ pub(super) const FUNCTIONS: &[(&[&str], &str)] = &[
     (&["len", "length", "size", "count"], "use `xs.len()`"),
     (
         &["Math"],
-        "add `use std.math`, or call a method such as `real.sqrt()`",
+        "use the methods of `float`, such as `real.sqrt()` and `real.max(0)`; `std.math` has `math.pi`",
     ),
     (
         &[
-            "abs", "sqrt", "floor", "ceil", "round", "exp", "ln", "pow", "sin", "cos",
+            "abs", "sqrt", "floor", "ceil", "exp", "ln", "log2", "log10", "sin", "cos", "tan",
+            "asin", "acos", "atan",
         ],
         "this is a method, so write it after the number, as in `real.abs()`",
     ),
-    (&["range"], "use `a..b`, which excludes `b`, or `a..=b`"),
+    (&["pow"], "this is a method of `float`: `real.pow(2.0)`"),
+    (&["clamp"], "this is a method: `x.clamp(a, b)`"),
+    (
+        &["round"],
+        "for a `float`, write `real.round()`, or `(real * 100).round() / 100` for two places; for a `Decimal`, write `amount.round(2)`",
+    ),
+    (
+        &["range"],
+        "to count up by 1, use `a..b`, which excludes `b`; for another step, use `while` or compute the values: `[10 - 2 * i for i in 0..5]`",
+    ),
+    (
+        &["enumerate"],
+        "a loop over a list can name the index: `for i, x in xs { … }`",
+    ),
+    (&["sorted"], "this is a method: `xs.sorted()`"),
+    (&["reversed"], "this is a method: `xs.reversed()`"),
+    (&["zip"], "use `list.zip(xs, more)`, from `std.list`"),
     (
         &["panic", "throw", "raise", "error", "exit"],
         "use `assert condition, \"why\"` to fail, or `return` to leave a handler early",
@@ -164,7 +190,11 @@ pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Opti
         let row = table.iter().find(|row| row.0.contains(&text));
         row.map(|row| row.1.to_string())
     };
-    if code == &codes::UNKNOWN_TYPE {
+    if code.is_about_names() && text == "Math" && around.after.starts_with('.') {
+        in_table(FUNCTIONS)
+    } else if code == &codes::RESERVED_NAME && text == "_" && around.first_word() == "expect" {
+        Some("`expect` compares whole fields; leave this one out, and test it with `if let` after `let answer = expect …`".to_string())
+    } else if code == &codes::UNKNOWN_TYPE {
         in_table(TYPES)
     } else if code == &codes::UNKNOWN_METHOD {
         methods::hint(phrases::receiver(diagnostic), text, around.before)
@@ -172,7 +202,8 @@ pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Opti
         field(diagnostic, text, around)
             .or_else(|| methods::hint(phrases::receiver(diagnostic), text, around.before))
     } else if code == &codes::UNKNOWN_FUNCTION {
-        in_table(FUNCTIONS)
+        // The methods without arguments share a row.
+        in_table(FUNCTIONS).map(|hint| hint.replace(".abs()", &format!(".{text}()")))
     } else if code == &codes::UNKNOWN_NAME {
         variable(text, around)
             .or_else(|| in_table(FUNCTIONS))
@@ -195,6 +226,9 @@ fn variable(text: &str, around: &Around) -> Option<String> {
         "null" | "nil" | "None" | "undefined" | "NULL" | "Nil" | "nothing" | "void" => {
             Some(NO_VALUE.to_string())
         }
+        "inf" | "infinity" | "math.inf" | "math.infinity" => Some(FLOAT_LIMITS.to_string()),
+        "float" | "f64" if names_limit(around.after) => Some(FLOAT_LIMITS.to_string()),
+        "int" | "i64" if names_limit(around.after) => Some(INT_LIMITS.to_string()),
         "pass" => Some("leave the block empty: `{ }`".to_string()),
         _ if around.after.trim_start().starts_with(':') && !around.after.contains(" for ") => {
             Some(format!(
@@ -204,6 +238,13 @@ fn variable(text: &str, around: &Around) -> Option<String> {
         }
         _ => None,
     }
+}
+
+/// Whether the text after the name of a type is a member such as `.infinity` or `.max_value`.
+fn names_limit(after: &str) -> bool {
+    [".inf", ".neg_inf", ".max", ".min"]
+        .iter()
+        .any(|start| after.starts_with(start))
 }
 
 /// A variable whose first assignment is meant to declare it.

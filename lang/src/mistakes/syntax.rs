@@ -1,7 +1,7 @@
 //! Habits of writing that have another shape here.
 
 use super::around::{Around, is_word, word_at_end, word_at_start};
-use super::names::NO_VALUE;
+use super::names::{MAKE_DECIMAL, NO_VALUE};
 use crate::diagnostics::phrases;
 use crate::source::Span;
 
@@ -481,6 +481,7 @@ fn calls(around: &Around) -> Option<Guess> {
         "(" if matches!(around.first_word(), "message" | "record") => Guess::new(format!(
             "declare the fields in braces: `{word} {{ name: type }}`"
         )),
+        "(" if matches!(word, "Decimal" | "BigDecimal") => Guess::new(MAKE_DECIMAL),
         "(" if word.starts_with(|c: char| c.is_ascii_uppercase()) => Guess::new(format!(
             "set fields by name: `{word} {{ name: value }}`; for a variant, write its enum first: \
              `Enum.{word}(…)`"

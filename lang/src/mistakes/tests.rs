@@ -38,9 +38,10 @@ fn with_receiver(receiver: &str, code: &str) -> String {
         "map" | "ordered_map" => format!("{receiver}<int, int>"),
         _ => receiver.to_owned(),
     };
-    let numbers = "x: int, i: int, a: int, b: int, key: int, value: int, default: int, total: int";
+    let numbers =
+        "x: int, i: int, n: int, a: int, b: int, key: int, value: int, default: int, total: int";
     format!(
-        "use std.decimal\nuse std.math\nproc run(var xs: {ty}, more: {ty}, {numbers}) {{\n{code}\n}}"
+        "use std.decimal\nuse std.math\nuse std.list\nuse std.text\nproc run(var xs: {ty}, more: {ty}, {numbers}) {{\n{code}\n}}"
     )
 }
 
@@ -74,6 +75,7 @@ fn the_hint_for_a_method_compiles_for_its_receiver() {
 
 /// Declares the names that hints use in their examples.
 const EXAMPLES: &str = "
+use std.decimal
 use std.list
 message Message {}
 fn ascending(a: int, b: int) -> bool { a < b }
@@ -83,7 +85,7 @@ fn area(shape: Shape) -> int { shape.side }
 record Pair<A, B> { a: A, b: B }
 timer name
 on timer name {}
-proc run(var xs: list<int>, names: map<text, int>, var map: map<int, int>, key: int, found: option<int>, old: Point, shape: Shape, real: float, c: bool, condition: bool, NAMES) {
+proc run(var xs: list<int>, names: map<text, int>, var map: map<int, int>, key: int, found: option<int>, old: Point, shape: Shape, real: float, amount: Decimal, more: list<int>, c: bool, condition: bool, NAMES) {
     BODY
 }
 ";

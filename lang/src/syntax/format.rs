@@ -61,9 +61,10 @@ pub(super) fn read(mut text: &str, span: Span) -> Result<Format, String> {
 /// The hint for a format that [`read`] has refused.
 pub(super) fn hint(text: &str) -> &'static str {
     match text {
-        _ if text.contains(['{', '$']) => {
-            "a width must be a literal; for a computed one, use `text.pad_left(t, n, \" \")`, from `std.text`"
+        _ if text.contains(".{") || text.contains(".*") => {
+            "the number of places must be a literal; for a `Decimal`, use `decimal.to_text(x.round(n), n)`"
         }
+        _ if text.contains(['{', '$']) => computed_width_hint(text),
         _ if text.ends_with('%') => {
             "multiply by 100, and put the sign after the brace: `\"{100 * x:.1}%\"`"
         }
@@ -72,6 +73,27 @@ pub(super) fn hint(text: &str) -> &'static str {
         _ if text.ends_with(['d', 's', 'i']) => "leave out the last letter",
         _ => {
             "some formats are `\"{n:>8}\"`, `\"{n:05}\"`, `\"{n:,.2}\"` and `\"{n:x}\"`; for a literal brace, write `{{`"
+        }
+    }
+}
+
+/// Formats count characters, so these hints cannot use `text.pad_left`, which counts bytes.
+fn computed_width_hint(text: &str) -> &'static str {
+    match text.chars().find_map(align) {
+        Some(Align::Left) => {
+            "a width must be a literal; with `std.text`, write `t + \" \".repeat(n - text.char_count(t))`"
+        }
+        Some(Align::Right) => {
+            "a width must be a literal; with `std.text`, write `\" \".repeat(n - text.char_count(t)) + t`"
+        }
+        Some(Align::Centre) => {
+            "a width must be a literal; with `std.text`, write `let gap = n - text.char_count(t)` and `\" \".repeat(gap / 2) + t + \" \".repeat(gap - gap / 2)`"
+        }
+        None if text.starts_with(":0") => {
+            "a width must be a literal; put `\"0\".repeat(n - digits.len())` before the digits"
+        }
+        None => {
+            "a width must be a literal; with `std.text`, put `\" \".repeat(n - text.char_count(t))` before or after the text"
         }
     }
 }

@@ -96,10 +96,7 @@ impl<'p> Evaluator<'p> {
             ("random", [bound]) => Value::Int(self.world.random(bound.int())?),
             ("all", [values]) => Value::Bool(values.elements().iter().all(Value::is_true)),
             ("any", [values]) => Value::Bool(values.elements().iter().any(Value::is_true)),
-            ("sum", [values]) => (values.elements().into_iter())
-                .try_fold(self.zero(call), |sum, it| {
-                    binary(BinaryOperator::Add, sum, it)
-                })?,
+            ("sum", [values]) => self.sum(call, values)?,
             ("min" | "max", [values]) => {
                 collections::extreme(name, &values.elements()).ok_or(ErrorCode::IndexOutOfRange)?
             }
@@ -133,6 +130,15 @@ impl<'p> Evaluator<'p> {
             }
             _ => panic!("there is no function `{name}`"),
         })
+    }
+
+    fn sum(&self, call: &Expr, values: &Value) -> Result {
+        values
+            .elements()
+            .into_iter()
+            .try_fold(self.zero(call), |sum, value| {
+                binary(BinaryOperator::Add, sum, value)
+            })
     }
 
     /// The value that a sum starts with.
@@ -173,6 +179,7 @@ impl<'p> Evaluator<'p> {
 
     pub(super) fn method(
         &mut self,
+        call: &Expr,
         base: &'p Expr,
         name: &'p str,
         arguments: &'p [Expr],
@@ -233,6 +240,14 @@ impl<'p> Evaluator<'p> {
         }
         let result = match (name, &base) {
             ("copy", _) => base,
+            ("sum", _) => self.sum(call, &base)?,
+            ("min" | "max", _) if arguments.len() == 1 => {
+                collections::extreme(name, &[base, arguments[0].clone()]).unwrap()
+            }
+            ("clamp", _) => {
+                let raised = collections::extreme("max", &[base, arguments[0].clone()]).unwrap();
+                collections::extreme("min", &[raised, arguments[1].clone()]).unwrap()
+            }
             ("pack", _) => self.pack(&base)?,
             ("to_text", Value::Bytes(bytes)) => Value::text("").like(bytes)?,
             ("to_text", _) => Value::text(formats::inserted(&base)?),

@@ -112,7 +112,9 @@ impl<'p> Evaluator<'p> {
                 Some(function) => self.call(function, arguments)?,
                 None => self.built_in(expr, &name.text, arguments)?,
             },
-            ExprKind::Method(base, name, arguments) => self.method(base, &name.text, arguments)?,
+            ExprKind::Method(base, name, arguments) => {
+                self.method(expr, base, &name.text, arguments)?
+            }
             ExprKind::Quantifier(name, body, clause) => {
                 self.quantifier(expr, &name.text, body, clause)?
             }

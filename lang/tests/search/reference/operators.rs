@@ -15,6 +15,11 @@ pub(super) fn binary(operator: BinaryOperator, left: Value, right: Value) -> Res
         (LessEqual, ..) => Bool(left <= right),
         (Greater, ..) => Bool(left > right),
         (GreaterEqual, ..) => Bool(left >= right),
+        (In | NotIn, _, Text(_) | Bytes(_)) => {
+            let whole = right.bytes();
+            let occurs = (0..=whole.len()).any(|at| whole[at..].starts_with(left.bytes()));
+            Bool(occurs == (operator == In))
+        }
         (In, ..) => Bool(right.elements().contains(&left)),
         (NotIn, ..) => Bool(!right.elements().contains(&left)),
         (Add, List(a), List(b)) => Value::list(a.iter().chain(&**b).cloned()),

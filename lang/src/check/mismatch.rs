@@ -1,0 +1,155 @@
+//! Reports values of the wrong type, with a hint on how to convert them.
+
+use pasc_vm::types::{Type, TypeId};
+
+use super::checker::Checker;
+use crate::source::Span;
+use crate::typed::*;
+
+impl Checker<'_> {
+    /// Reports a value of another type than the expected one.
+    pub(super) fn same_type(&mut self, expected: TypeId, found: TypeId, span: Span) -> Option<()> {
+        if expected == found {
+            return Some(());
+        }
+        let hint = self.conversion(expected, found);
+        self.reject(self.mismatch(expected, found, span).maybe_hint(hint))
+    }
+
+    /// Like [`Checker::same_type`], but the hint also depends on where the value comes from.
+    pub(super) fn has_type(&mut self, expected: TypeId, value: &Expr, span: Span) -> Option<()> {
+        if value.ty == self.names.basic.int
+            && self.has_fractions(expected)
+            && let Some(hint) = self.how_to_keep_fraction(expected, value)
+        {
+            return self.reject(self.mismatch(expected, value.ty, span).hint(hint));
+        }
+        self.same_type(expected, value.ty, span)
+    }
+
+    /// Reports a value that cannot be assigned to a place.
+    pub(super) fn fits_place(&mut self, place: &Place, value: &Expr, span: Span) -> Option<()> {
+        if place.ty != self.names.basic.int || !self.has_fractions(value.ty) {
+            return self.has_type(place.ty, value, span);
+        }
+        let declaration = match place.root {
+            Root::Local(local) => self.declaration_with_type(local, value.ty),
+            Root::State(_) => None,
+        };
+        let declaration = declaration.unwrap_or_else(|| self.type_name(value.ty));
+        let hint = format!(
+            "to keep the fraction, declare the target as `{declaration}`; to drop it, use `.to_int()`"
+        );
+        self.reject(self.mismatch(place.ty, value.ty, span).hint(hint))
+    }
+
+    /// The hint for an `int` that was probably meant to be a `float` or `Decimal` from the start.
+    fn how_to_keep_fraction(&self, expected: TypeId, value: &Expr) -> Option<String> {
+        let method = if self.is_decimal(expected) {
+            "to_decimal"
+        } else {
+            "to_float"
+        };
+        if let ExprKind::Local(local) = value.kind {
+            let declaration = self.declaration_with_type(local, expected)?;
+            return Some(format!(
+                "declare it as `{declaration}`, or convert it with `.{method}()`"
+            ));
+        }
+        Some(if divided_type(value)? == self.names.basic.duration {
+            format!(
+                "dividing durations drops the fraction, so convert first: `(a / 1us).{method}() / (b / 1us).{method}()`"
+            )
+        } else {
+            format!(
+                "dividing an `int` drops the fraction, so convert first: `a.{method}() / b.{method}()`"
+            )
+        })
+    }
+
+    /// A declaration such as `var total = 0` with a type added; `None` for any other declaration.
+    fn declaration_with_type(&self, local: LocalId, ty: TypeId) -> Option<String> {
+        let local = &self.scope.locals[local.0];
+        let rest = self.source.text.get(local.span.end as usize..)?;
+        let rest = rest.split(['\n', ';']).next()?.split("//").next()?;
+        let literal = rest.trim().strip_prefix('=')?.trim();
+        literal.replace('_', "").parse::<i64>().ok()?;
+        let keyword = if local.changeable { "var" } else { "let" };
+        Some(format!(
+            "{keyword} {}: {} = {literal}",
+            local.name,
+            self.type_name(ty)
+        ))
+    }
+
+    /// How a value of one type becomes one of the type that is expected.
+    fn conversion(&self, expected: TypeId, found: TypeId) -> Option<String> {
+        let basic = self.names.basic;
+        if self.option_value(expected) == Some(found) {
+            return Some("wrap it: `some(…)`".to_string());
+        }
+        if self.option_value(found) == Some(expected) {
+            return Some("unwrap it with `if let some(x) = …` or `.get_or(…)`".to_string());
+        }
+        if expected == basic.address && self.message_of(found).is_some() {
+            return Some("the receiver comes first: `send address, Message { … }`".to_string());
+        }
+        let hint = match (self.types().get(expected), self.types().get(found)) {
+            (Some(Type::Bool), Some(Type::Option { .. })) => {
+                "check it with `if let some(x) = …` or `.is_some()`"
+            }
+            (Some(Type::Bool), _) if self.is_number(found) => "compare the number: `x != 0`",
+            (Some(Type::Bool), Some(Type::Duration)) => "compare the duration: `x != 0s`",
+            (Some(Type::Bool), _) if self.receiver(found).method("len").is_some() => {
+                "compare its length: `x.len() > 0`"
+            }
+            (Some(Type::Float), Some(Type::Duration)) => {
+                "for the number of seconds, write `(x / 1us).to_float() / 1e6`"
+            }
+            (Some(Type::Float), Some(Type::Int)) => "convert it with `.to_float()`",
+            (Some(Type::Float), _) if self.is_decimal(found) => {
+                "to stay exact, declare the other value as in `var total: Decimal = 0`; otherwise convert this one, as in `amount.to_float()`"
+            }
+            (_, Some(Type::Int)) if self.is_decimal(expected) => "convert it with `.to_decimal()`",
+            (_, Some(Type::Float)) if self.is_decimal(expected) => {
+                "a literal is exact only if it is declared as in `let rate: Decimal = 0.075`; round a computed `float` with `.to_decimal(places)`"
+            }
+            (_, Some(Type::Text)) if self.is_decimal(expected) => {
+                "write the number without quotes, or read a text with `decimal.parse(t)`"
+            }
+            (Some(Type::Int), _) if self.has_fractions(found) => {
+                "convert it with `.to_int()`, which drops the fraction"
+            }
+            (Some(Type::Text), _) if found == basic.int || self.has_fractions(found) => {
+                "convert it with `.to_text()`"
+            }
+            _ if self.type_name(expected) == self.type_name(found) => {
+                "the program and a standard module each have a type with this name; rename yours"
+            }
+            _ if self.is_decimal(found) => return None,
+            (Some(Type::Duration), Some(Type::Int)) => {
+                "add a unit, such as `5s` or `50ms`, or multiply by one: `n * 1s`"
+            }
+            (Some(&Type::List { element }), _) if element == found => {
+                "write a list: `[x]`; to add one element, use `.push(x)`"
+            }
+            (_, Some(Type::Record { fields, .. })) if expected != basic.bool => {
+                let mut fields = fields.iter().filter(|field| field.ty == expected);
+                let name = &fields.next()?.name;
+                return Some(format!("use one of its fields, such as `.{name}`"));
+            }
+            _ => return None,
+        };
+        Some(hint.to_string())
+    }
+}
+
+/// The type of the dividend, if a calculation has a division.
+fn divided_type(value: &Expr) -> Option<TypeId> {
+    match &value.kind {
+        ExprKind::Arithmetic(Arithmetic::Div, dividend, _) => Some(dividend.ty),
+        ExprKind::Arithmetic(_, left, right) => divided_type(left).or_else(|| divided_type(right)),
+        ExprKind::Negate(operand) => divided_type(operand),
+        _ => None,
+    }
+}
