@@ -32,7 +32,7 @@ pub struct Candidate {
 }
 
 #[derive(Default)]
-struct Log {
+pub(crate) struct Log {
     /// The commands of each slot that the server has voted for or learned.
     slots: BTreeMap<i64, Value>,
     decided: i64,
@@ -61,7 +61,7 @@ impl Candidate {
             identity: saved_identity(files),
             id: saved_id(files).map_err(|error| failed(error.into()))?,
             source: SavedOptions::read(files).and_then(|options| options.source),
-            log: Log::read(files).map_err(|error| failed(error.into()))?,
+            log: Log::read(files, &|_| true).map_err(|error| failed(error.into()))?,
         })
     }
 
@@ -101,10 +101,16 @@ pub fn choose(candidates: &[Candidate]) -> Option<usize> {
 
 impl Log {
     /// `None` unless the node has exactly one Paxos server. Only one state is in memory at a time.
-    fn read(files: &Files) -> Result<Option<Log>, Error> {
+    pub(crate) fn read(
+        files: &Files,
+        is_wanted: &dyn Fn(&str) -> bool,
+    ) -> Result<Option<Log>, Error> {
         let mut logs = Vec::new();
         let mut executed = None;
         for address in saved_processes(files)? {
+            if !is_wanted(&address) {
+                continue;
+            }
             let state = saved_contents(files, &address)?;
             if is_paxos_server(&state) {
                 logs.push(Log::of_server(&state));
@@ -145,8 +151,11 @@ impl Log {
         }
     }
 
-    /// Whether the other log is a beginning of this one, which is at least as long.
-    fn continues(&self, other: &Log) -> bool {
+    /// Whether the other log is certain to be a beginning of this one.
+    pub(crate) fn continues(&self, other: &Log) -> bool {
+        if self.end < other.end {
+            return false;
+        }
         let mut theirs = other.slots.range(..other.end);
         if theirs.any(|(slot, commands)| self.slots.get(slot).is_some_and(|own| own != commands)) {
             return false;

@@ -106,7 +106,8 @@ impl Take<'_> {
         let figures = loaded.map(|saved| check(self.plan, &archive, saved));
         let figures = figures.collect::<Result<_, _>>()?;
         *is_damaged = false;
-        let kept = keep_if_needed(&output.new.place(), &archive).map_err(failed)?;
+        let kept =
+            keep_if_needed(self.plan, self.loads, &output.new.place(), &archive).map_err(failed)?;
         output.new.finish().map_err(failed)?;
         if let Some(Kept { path, reason }) = kept {
             environment.warn(&format!(
