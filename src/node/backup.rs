@@ -108,7 +108,7 @@ pub(crate) struct RestoreArgs {
     /// Leave a service with the program in the backup, instead of converting its state for the given one
     #[arg(long, conflicts_with = "rejoin")]
     pub(crate) keep_program: bool,
-    /// Go ahead even if the old cluster still serves, the members could split, or the source has never had data
+    /// Go ahead even if the old cluster still runs, the members could split, or the source is empty or partial
     #[arg(long, conflicts_with = "rejoin")]
     pub(crate) force: bool,
     /// Override a setting of the cluster file, such as `nodes.directory=/data`

@@ -2,6 +2,7 @@
 
 use crate::data::{self, Dump};
 use crate::environment::Environment;
+use crate::guard::check_whole;
 use crate::install::Installer;
 use crate::load::load_part;
 use crate::restore::FromArchive;
@@ -136,6 +137,9 @@ pub fn restore(
         } else {
             let archive = Archive::open_at(plan, &place, request.salvages)?;
             let source = FromArchive::new(installer, &archive)?;
+            if !choices.forces && !choices.rejoins {
+                check_whole(plan, &archive)?;
+            }
             (
                 installer.install(&source, request.before_change, &mut report)?,
                 archive.gaps.clone(),

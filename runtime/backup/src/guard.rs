@@ -1,9 +1,10 @@
 //! The checks that every restore must pass, whatever its source and its server. `--force` overrides all of them.
 //!
-//! 1. It must not undo a cluster that still serves.
+//! 1. It must not undo a cluster that still serves, or the writes that a running member of its own cluster holds.
 //! 2. Its list of members must not be able to form a second cluster beside the members of a directory that it replaces.
-//! 3. Its source must have had data.
+//! 3. Its source must have had data, and must be more than one node's share of it.
 
+use crate::archive::Archive;
 use crate::environment::{Environment, Running};
 use crate::load::kinds_on;
 use crate::stored::Stored;
@@ -132,7 +133,8 @@ impl Guard {
                 }
                 Running::Released { .. } => self.is_replaced(running),
             };
-            running.belongs_to(source) || would_refuse && self.may_serve(running)
+            running.belongs_to(source)
+                || would_refuse && (self.is_fellow_member(running) || self.may_serve(running))
         });
         let undone = Vec::from_iter(undone.map(|(node, _)| node));
         let verb = match undone.len() {
@@ -165,6 +167,16 @@ impl Guard {
         replaced.any(|stored| running.belongs_to(stored.identity.as_ref()))
     }
 
+    /// Whether it has data of a cluster that a restored node is a member of. It holds acknowledged writes even without a quorum.
+    fn is_fellow_member(&self, running: &Running) -> bool {
+        match running {
+            Running::Current(identity) => identity
+                .voters()
+                .is_some_and(|voters| !voters.is_disjoint(&self.own)),
+            Running::Released { .. } => self.is_replaced(running),
+        }
+    }
+
     /// A cluster may be between two leaders, so this counts the members that may be running instead of asking whether it is ready.
     fn may_serve(&self, running: &Running) -> bool {
         let voters = match running {
@@ -181,6 +193,32 @@ fn describe_places(stored: &Stored, nodes: &Nodes) -> String {
     let entry = |node| Some(format!("{node} at {}", stored.options.places.get(node)?));
     let entries: Option<Vec<String>> = nodes.iter().map(entry).collect();
     entries.map_or_else(String::new, |entries| format!(": {}", entries.join(", ")))
+}
+
+/// Refuses the files of a single node if other nodes run the same kind of process with data of their own.
+pub(crate) fn check_whole(plan: &Plan, archive: &Archive) -> Result<(), Failed> {
+    let [saved] = &archive.parts[..] else {
+        return Ok(());
+    };
+    let part = &saved.part;
+    if part.verdict.is_replica || archive.gaps.is_empty() {
+        return Ok(());
+    }
+    let is_shared = |kind: &String| part.kinds.values().any(|own| own == kind);
+    let nodes = plan.members.nodes.iter().enumerate();
+    let others = nodes.filter(|(index, node)| {
+        **node != part.node && kinds_on(plan, *index).values().any(is_shared)
+    });
+    let others = names(others.map(|(_, node)| node));
+    if others.is_empty() {
+        return Ok(());
+    }
+    Err(archive.error(format!(
+        "it holds only {}'s share of the data, so {others} would start empty. Nothing was changed. \
+         Use a backup of all nodes, or put each node's own directory back and start them without a restore. \
+         To give up the rest of the data, add `--force`",
+        part.node
+    )))
 }
 
 pub(crate) fn empty_source(source: &Path) -> Failed {

@@ -187,7 +187,7 @@ pub(crate) struct ServeArgs {
     #[arg(long, requires = "restore", conflicts_with = "rejoin")]
     #[arg(help_heading = "Restoring")]
     pub(super) keep_program: bool,
-    /// With `--restore`: go ahead even if the old cluster still serves, the members could split, or the source has never had data
+    /// With `--restore`: go ahead even if the old cluster still runs, the members could split, or the source is empty or partial
     #[arg(long, requires = "restore", conflicts_with = "rejoin")]
     #[arg(help_heading = "Restoring")]
     pub(super) force: bool,
