@@ -51,6 +51,7 @@ def most_members_damaged():
         for member in members:
             member.start()
         members[0].await_status("restore each from a copy of an intact member's directory")
+        members[0].await_status("`pasc compare` says which")
         stop(members)
         intact = shutil.copytree(members[2].files, members[2].directory / "intact")
         for member in members:

@@ -10,7 +10,7 @@
 
 use crate::identity::{Identity, Twin};
 use crate::refusal::Refusal;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A claim is forgotten after this many microseconds without a call. Nodes try to connect once a second.
 pub(crate) const CLAIM_LIFETIME: u64 = 4_000_000;
@@ -79,6 +79,15 @@ impl Claims {
         self.answers
             .get(node)
             .is_some_and(|answer| answer.place == place)
+    }
+
+    /// The members in whose names a process keeps calling, without any answer at their addresses.
+    pub(crate) fn overdue(&self, uptime: u64) -> BTreeSet<&str> {
+        let overdue = self.unconfirmed.iter().filter(|(_, claim)| {
+            let [first, latest] = claim.calls;
+            claim.owner.is_none() && latest >= first + OVERDUE && uptime < latest + CLAIM_LIFETIME
+        });
+        overdue.map(|((node, _), _)| node.as_str()).collect()
     }
 
     /// Checks a caller that names itself after a member. `witness` is the name of this node.

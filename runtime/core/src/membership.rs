@@ -8,6 +8,8 @@
 //!    *claimant*, and the empty node founds nothing.
 //! 3. It settles only once every listed node has also finished listening. With `--bootstrap`, a majority is enough after a wait.
 //!
+//! A node without voting processes, as in SimpleKV, waits for every listed node too, if its processes say that they have never had data.
+//!
 //! A node with data that meets an established rival cluster may have to stop; `rivals.rs` decides that. `claims.rs` decides which
 //! process speaks for a member, and `roles.rs` what follows from the stored list of members.
 
@@ -60,6 +62,8 @@ pub struct Membership {
     majority_since: Option<u64>,
     refusals: u64,
     report: Option<MemberReport>,
+    /// Whether its processes, of which none votes, have said that they have never had data.
+    awaits_data: bool,
     /// The uptime at the start, if the node listens before it founds a cluster.
     listens_since: Option<u64>,
     /// A node that is missing from the settings, but whose cluster counts this empty node as a member.
@@ -126,6 +130,7 @@ impl Membership {
             bootstraps: settings.bootstrap,
             is_announced: false,
             report: None,
+            awaits_data: false,
             listens_since: settings.has_addresses.then(|| system.uptime()),
             claimant: None,
             ready_to_found: BTreeSet::new(),
@@ -310,6 +315,23 @@ impl Membership {
             && self.report.as_ref().is_some_and(|it| it.is_empty))
     }
 
+    /// Whether the time to settle depends on [`Membership::note_data`]. With up to two nodes, a majority is all of them.
+    pub(crate) fn must_ask_for_data(&self) -> Result<bool, Damaged> {
+        let identity = self.identity.get()?;
+        let is_new = identity.id().is_none() && identity.is_fresh();
+        Ok(is_new && self.report.is_none() && !self.bootstraps && self.voters.len() > 2)
+    }
+
+    /// `None` if no process says whether it has ever had data.
+    pub(crate) fn note_data(&mut self, has_had_data: Option<bool>) {
+        self.awaits_data = has_had_data == Some(false);
+    }
+
+    /// The members that keep calling, although nothing answers at their addresses.
+    pub(crate) fn misplaced_members(&self) -> BTreeSet<&str> {
+        self.claims.overdue(self.system.uptime())
+    }
+
     fn is_listening(&self) -> bool {
         self.listens_since
             .is_some_and(|since| self.system.elapsed(since) < LISTENING)
@@ -424,7 +446,11 @@ impl Membership {
             let since = *self.majority_since.get_or_insert(self.system.uptime());
             let has_waited = match self.bootstraps {
                 true => self.system.elapsed(since) >= BOOTSTRAP,
-                false => self.system.elapsed(since) >= FOUNDING && !self.is_provisional()?,
+                false => {
+                    self.system.elapsed(since) >= FOUNDING
+                        && !self.is_provisional()?
+                        && !(self.awaits_data && identity.is_fresh())
+                }
             };
             // If this node settled while another still has to wait, that one would adopt the identity, and so join a second cluster.
             let is_ready =

@@ -6,7 +6,7 @@ use crate::roles::{MemberReport, Room};
 use crate::routes::Route;
 use crate::storage::aside;
 use crate::system::Level;
-use pasc_host::control::Control;
+use pasc_host::control::{Control, DataQuestion};
 
 /// Whose disks are so full that this node refuses writes.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -162,9 +162,27 @@ impl Core {
         Ok(())
     }
 
+    /// Asks the processes whether any of them has ever had data. `None` if none of them says.
+    fn has_had_data(&mut self, driver: &mut impl Driver) -> Result<Option<bool>, Halt> {
+        let mut answer = None;
+        for index in 0..self.processes.count() {
+            if let Some(question) = DataQuestion::of(self.processes[index].program())
+                && let Some(input) = question.input(self.processes[index].address())
+                && self.deliver(driver, index, &input)?
+            {
+                answer = answer.max(question.answer(&self.results.frames));
+            }
+        }
+        Ok(answer)
+    }
+
     /// Settles the identity when it is time. Sends `Founding` once in each run, as soon as the identity allows it.
     pub(super) fn follow_identity(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         self.follow_roster(driver)?;
+        if self.membership.must_ask_for_data()? {
+            let has_had_data = self.has_had_data(driver)?;
+            self.membership.note_data(has_had_data);
+        }
         if self.membership.update(None)? {
             driver.announce_identity(&self.membership)?;
         }

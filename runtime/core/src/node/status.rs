@@ -54,6 +54,18 @@ impl Core {
         let mut problems = Vec::from_iter(self.journal.problem(self.clock.now()));
         problems.extend(hardware);
         problems.extend(self.membership.problem().map(|it| it.to_string()));
+        // A stray caller must not make a node that serves unready.
+        if processes
+            .iter()
+            .any(|process| process.is_ready() == Some(false))
+        {
+            problems.extend(self.membership.misplaced_members().iter().map(|node| {
+                format!(
+                    "{node} calls this node, but does not answer at the address that this node has for it. \
+                     If {node} has moved, correct this node's `--members` or cluster file, and restart it"
+                )
+            }));
+        }
         problems.extend(processes.iter().flat_map(ProcessStatus::problems));
         let named = self.links.iter().zip(links);
         let members = named.filter(|(node, _)| !self.membership.is_outside(node));
@@ -74,7 +86,9 @@ fn cluster_problem(processes: &[ProcessStatus], links: &[Reach]) -> Option<Strin
     let nodes = 1 + links.len();
     let refusing = links.iter().filter(|link| **link == Reach::Refused).count();
     if 2 * refusing > nodes {
-        return Some("this node and most others disagree about the cluster identity".to_owned());
+        let problem = "this node and most others disagree about the cluster identity. \
+                       If the others have started empty, this node may have the only data, so keep its directory";
+        return Some(problem.to_owned());
     }
     let reached = 1 + links
         .iter()
