@@ -1,11 +1,13 @@
 //! The data directory of `pasc serve`. It holds the cluster file, and a directory for each node on this machine.
 
 use super::layout::Layout;
-use super::owner::Owner;
+use super::options::Builtin;
+use super::owner::{Nodes, Owner, Server};
 use super::released;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_host::log::MARK;
+use std::collections::BTreeMap;
 use std::fs::{self, File, TryLockError};
 use std::path::Path;
 
@@ -73,13 +75,17 @@ pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), 
         return Ok(());
     }
     let (own_nodes, cluster) = (&layout.own_nodes, &data.join(FILE));
-    let refuse = |why: String| {
-        let advice =
-            "Nothing was changed. Check the options, or choose a different directory with `--data`";
+    let refuse_with = |why: String, advice: &str| {
         Err(Failed::usage(format!(
-            "{}: {why}. {advice}",
+            "{}: {why}. Nothing was changed. {advice}",
             data.display()
         )))
+    };
+    let refuse = |why| {
+        refuse_with(
+            why,
+            "Check the options, or choose a different directory with `--data`",
+        )
     };
     let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
     let before = match fs::exists(cluster) {
@@ -96,9 +102,11 @@ pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), 
             } else {
                 ""
             };
-            return refuse(format!(
-                "it holds {old}, but the options describe {new}{hint}"
-            ));
+            let why = format!("it holds {old}, but the options describe {new}{hint}");
+            return match advice_for_member(&old, new, &before) {
+                Some(advice) => refuse_with(why, &advice),
+                None => refuse(why),
+            };
         }
         _ => {}
     }
@@ -112,6 +120,42 @@ pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), 
         }
         None => Ok(()),
     }
+}
+
+/// In another directory, a member with the wrong list could found a second cluster. So this names the options of its last start.
+fn advice_for_member(old: &Owner, new: &Owner, cluster_file: &str) -> Option<String> {
+    let Nodes::Member { id, count: Some(_) } = old.nodes else {
+        return None;
+    };
+    if old.server != new.server {
+        return None;
+    }
+    let members = listed_members(cluster_file)?;
+    let mut advice =
+        format!("To run the member that it holds, use `--id {id} --members {members}`");
+    if old.server == Server::Builtin(Builtin::Simplekv.name().to_owned()) {
+        advice += ". `pasc serve` cannot add a node to SimpleKV. For that, copy each node's cluster.toml within its directory, \
+                   raise `count` and extend `nodes.listen` in the copy, and run it with `pasc node`";
+    }
+    Some(advice)
+}
+
+/// The value of `--members` that a cluster file was written for.
+fn listed_members(cluster_file: &str) -> Option<String> {
+    let table: toml::Table = cluster_file.parse().ok()?;
+    let mut places = BTreeMap::<usize, &str>::new();
+    for (node, place) in table.get("nodes")?.get("listen")?.as_table()? {
+        places.insert(node.strip_prefix('n')?.parse().ok()?, place.as_str()?);
+    }
+    let needs_ids = !places.keys().copied().eq(1..=places.len());
+    let entries = places.iter().map(|(id, place)| {
+        if needs_ids {
+            format!("{id}={place}")
+        } else {
+            (*place).to_owned()
+        }
+    });
+    Some(Vec::from_iter(entries).join(","))
 }
 
 /// Whether a file can be nobody's cluster file, or is the expected one with another first line.
@@ -148,7 +192,6 @@ fn stored_nodes(data: &Path) -> std::io::Result<Vec<String>> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::owner::{Nodes, Server};
     use super::*;
 
     #[test]
