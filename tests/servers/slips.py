@@ -4,8 +4,10 @@
 import contextlib
 import json
 import os
+import re
 import shutil
 import subprocess
+import time
 from pathlib import Path
 
 from kazoo.client import KazooClient
@@ -56,8 +58,11 @@ class Service(Entries):
 
 class Builtin(Service):
     server = ""
+    own_file: Path | None = None
 
     def command(self):
+        if self.own_file:
+            return [self.binary, "node", str(self.own_file), f"--name={self.name}"]
         return [self.binary, "serve", self.server, f"--data={self.data}", f"--port={self.port}", *self.flags]
 
 
@@ -163,6 +168,143 @@ def serving_cluster():
             assert "or with an empty directory" in last.restore(backup, code=2)
             last.start()
             check(members, "early", "since")
+            stop(members[1:])
+            assert "n1 is still running" in last.restore(backup, code=2)
+            last.wipe()
+            assert "n1 is still running" in last.restore(backup, code=2)
+            start(members[1:])
+            check(members, "early", "since")
+
+
+def one_share():
+    """A restore of five nodes is to be undone, and each node has only some of the keys."""
+    keys = [f"key{number}" for number in range(40)]
+    with cluster(SimpleKv, 5) as members:
+        first = members[0]
+        backup = first.back_up()
+        for key in keys:
+            first.ask(f"SET {key} 1")
+        first.pasc("backup", CLUSTER, "share", "--name=n1")
+        stop(members)
+        for member in members:
+            member.restore(backup)
+        for source in (f"{first.files}.replaced-1", first.directory / "share"):
+            for member in members[:2]:
+                assert "only n1's share of the data, so n2, n3, n4, n5 would start empty" in member.restore(source, code=5)
+        smaller = SimpleKv(free_ports(), 1, 3)
+        assert "only n1's share" in smaller.restore(f"{first.files}.replaced-1", code=5)
+        first.restore(f"{first.files}.replaced-1", "--force")
+        rename_back(members)
+        check(members, "early")
+        assert all(first.ask(f"EXISTS {key}") == ":1\r\n" for key in keys)
+
+
+def rename_back(members):
+    for member in members:
+        member.files.rename(f"{member.files}.undone")
+        Path(f"{member.files}.replaced-1").rename(member.files)
+    start(members)
+
+
+def undone_restore():
+    """All members were restored by mistake, and have served since."""
+    for kind in EVERY:
+        with cluster(kind) as members:
+            backup = members[0].back_up()
+            members[0].add("late")
+            restore_all(members, backup)
+            stop(members)
+            rename_back(members)
+            check(members, "early", "late")
+
+
+def late_survivor():
+    """Two nodes lose their disks, and start before the only one that has the data."""
+    with cluster(SimpleKv) as members:
+        *emptied, survivor = members
+        stop(members)
+        for member in emptied:
+            member.wipe()
+            member.start()
+        for member in emptied:
+            wait_for("the empty node", lambda it=member: "it cannot reach s3," in it.readiness())
+        time.sleep(4)  # Longer than a majority with data waits before it settles its identity.
+        survivor.start()
+        check(members, "early")
+
+
+def other_list():
+    """A node of SimpleKV starts without its list, or with a longer one. The operator follows both pieces of advice."""
+    with cluster(SimpleKv) as members:
+        first = members[0]
+        added = SimpleKv(first.node_port - 1, 4, 4)
+        first.stop()
+        for flags in ([], ["--id=1", added.flags[1]]):
+            first.flags = flags
+            refusal = first.pasc(*first.command()[1:], code=2)
+            assert "--data" not in refusal and "raise `count` and extend `nodes.listen`" in refusal, refusal
+            first.flags = re.findall("use `(.*?)`", refusal)[0].split()
+        first.start()
+        check(members, "early")
+
+        text = (first.directory / CLUSTER).read_text().replace("count = 3", "count = 4")
+        text = text.replace("[nodes.listen]", f'[nodes.listen]\nn4 = "127.0.0.1:{added.node_port}"')
+        for member in (*members, added):
+            member.data.mkdir(exist_ok=True)
+            member.own_file = member.data / "grown.toml"
+            member.own_file.write_text(text.replace(f':{first.port}"', f':{member.port}"'))
+        for member in members:
+            member.stop()
+            member.start().wait()
+        with serving([added]):
+            check([*members, added], "early")
+
+
+def outdated_address():
+    """A member is replaced after another has moved, and still has the old list."""
+    with cluster(Service) as members:
+        first, second, last = members
+        last.stop()
+        last.flags[1] = last.flags[1].replace(f":{last.node_port}", f":{last.node_port + 1}")
+        last.node_port += 1
+        last.start()
+        first.pasc("members", CLUSTER, "add", 3, f"127.0.0.1:{last.node_port}")
+        check(members, "early")
+        # As the leader, n2 could admit n1 and tell it the new address.
+        stop([first, second])
+        first.wipe()
+        first.start()
+        wait_for("the advice", lambda: "If n3 has moved, correct this node's `--members`" in first.readiness())
+        first.stop()
+        first.flags[1] = last.flags[1]
+        start([first, second])
+        check(members, "early")
+
+
+def older_snapshots():
+    """All members start from older snapshots of their disks. Their log is first shorter than the backup's, and later longer."""
+    for kind in ON_PAXOS:
+        with cluster(kind) as members:
+            first = members[0]
+            stop(members)
+            for member in members:
+                shutil.copytree(member.files, member.directory / "snapshot")
+            start(members)
+            for _ in range(3):
+                first.add("late")
+            backup = first.back_up()
+            stop(members)
+            for member in members:
+                shutil.rmtree(member.files)
+                (member.directory / "snapshot").rename(member.files)
+            start(members)
+            for name, flags in (("shorter", []), ("longer", ["--no-load"])):
+                command = ["backup", CLUSTER, shutil.copy(backup, first.directory / name), "--replace", "--wait=3m", *flags]
+                assert "may hold writes that the new one lacks" in first.pasc(*command)
+                assert (first.directory / f"{name}.kept-1").read_bytes() == backup.read_bytes()
+                for _ in range(8):
+                    first.add("other")
+                assert "warning" not in first.pasc(*command)
 
 
 def empty_source():
@@ -343,8 +485,9 @@ def restore_as_root():
 
 
 def main():
-    restores = (serving_cluster, empty_source, short_list, other_options, restore_as_root)
-    scenarios = chosen_scenarios(__doc__, *restores, nightly_backup, other_directories, stale_survivor)
+    restores = (serving_cluster, empty_source, one_share, undone_restore, short_list, other_options, restore_as_root)
+    starts = (other_directories, late_survivor, other_list, outdated_address)
+    scenarios = chosen_scenarios(__doc__, *restores, *starts, nightly_backup, older_snapshots, stale_survivor)
     isolate()
     for name, scenario in scenarios.items():
         print(name, flush=True)
