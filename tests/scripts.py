@@ -55,7 +55,7 @@ SHORT = {
     ],
     "services": ["tests/services/members.py counter growth"],
     "ids": ["tests/services/slips.py wrong_id moving moving_by_lists mistyped staging outvoted split_history half_lost replacements"],
-    "deploys": ["tests/services/deploys.py aborts rollbacks stored rehearsals"],
+    "deploys": ["tests/services/deploys.py aborts rollbacks routes stored rehearsals"],
     "guards": ["tests/services/deploys.py invariants reports waiting"],
     "restores": [
         "tests/services/restores.py all_types bad_dumps versions corrected_program last_write set_aside",

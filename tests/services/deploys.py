@@ -57,6 +57,22 @@ def rollbacks(_options):
             assert totals(members) == {700}
 
 
+def routes(_options):
+    """Once any member runs a new version, none may refuse a call by the routes or fields of the old one."""
+    with serving(service(EUROS, 3)) as members:
+        for name, fields in (("Count", {}), ("Count", {"least": 1}), ("Other", {})):
+            declared = ", ".join(f"{field}: int" for field in fields)
+            roll(members[:2], program := EUROS + f"message {name} {{ {declared} }}\non {name} {{ reply total() }}\n")
+            members[2].stop()
+            members[2].program = program
+            members[2].start()
+            while members[0].metric("program_waits_for_upgrade") != 0:
+                assert members[0].pid and members[2].pid
+            statuses = [member.ask("POST", f"/{name}", fields)[0] for member in members]
+            assert statuses == [200] * 3, statuses
+            wait_until_caught_up(members)
+
+
 def stored(_options):
     """Replies, letters and messages to `self` outlive their types."""
     relay = """
@@ -269,7 +285,7 @@ def stuck(options):
 
 
 def main():
-    every = (aborts, rollbacks, stored, rehearsals, invariants, reports, waiting, upgrade, stuck)
+    every = (aborts, rollbacks, routes, stored, rehearsals, invariants, reports, waiting, upgrade, stuck)
     scenarios = {scenario.__name__: scenario for scenario in every}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)

@@ -226,6 +226,15 @@ impl Gateway {
         found.ok()?.ok()?.clone()
     }
 
+    /// The active version, if it is newer than `known`. The server hears of a deploy a moment after it has happened, so it asks the
+    /// service before it tells a client what the program lacks. Without a quorum, the known version has to do.
+    pub(crate) async fn newer_catalogs(&self, known: &Catalogs) -> Option<Catalogs> {
+        timeout(RESEND_TIME, self.call_once()).await.ok()?;
+        let is_active = |catalog: &Catalog| catalog.active.id == self.announced.get();
+        let active = self.catalogs(CALL_TIME, is_active).await?;
+        (active[0].active.id != known[0].active.id).then_some(active)
+    }
+
     /// Builds a call's frame twice, and compares. `build` gets the number of the attempt, 0 or 1.
     pub(crate) fn frame(
         &self,

@@ -105,11 +105,19 @@ impl Front {
         let path = head.uri.path();
         let route = path.strip_prefix('/').unwrap_or(path);
         let catalogs = self.gateway.catalogs(CALL_TIME, |_| true).await;
-        let catalogs = catalogs.ok_or_else(Problem::busy)?;
+        let mut catalogs = catalogs.ok_or_else(Problem::busy)?;
+        let mut found = catalogs[0].route(route).map(drop);
+        if found.is_err()
+            && route != "mailbox"
+            && let Some(newer) = Box::pin(self.gateway.newer_catalogs(&catalogs)).await
+        {
+            catalogs = newer;
+            found = catalogs[0].route(route).map(drop);
+        }
         let may_be_repeated =
             head.method == Method::POST && head.headers.contains_key("idempotency-key");
         let is_get = matches!(head.method, Method::GET | Method::HEAD);
-        match (route, catalogs[0].route(route)) {
+        match (route, found) {
             ("openapi.json", _) if is_get => self.respond_with(head, |copy| {
                 Ok(self.describe(&catalogs[copy], quotes_integers))
             }),
@@ -219,6 +227,10 @@ impl Front {
             let (id, frame) = match framed {
                 Ok(framed) => framed,
                 Err(problem) => {
+                    if let Some(newer) = Box::pin(self.gateway.newer_catalogs(&catalogs)).await {
+                        catalogs = newer;
+                        continue;
+                    }
                     let problem = if may_have_run {
                         Problem::unanswered()
                     } else {

@@ -7,7 +7,7 @@ mod mock;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use mock::{Service, prefixed, settings, version};
-use pasc_service::calls::Outcome;
+use pasc_service::calls::{MAILBOX, Outcome};
 use serde_json::json;
 use sha2::{Digest, Sha256, Sha512};
 use std::path::PathBuf;
@@ -83,7 +83,11 @@ fn a_mistake_is_named_and_never_reaches_the_service() {
         .assert_problem(400, "Idempotency-Key");
     let header = format!("X-Long: {}", "x".repeat(100 << 10));
     assert_eq!(shop.request("POST /Ping", &[&header], "").status, 431);
-    assert_eq!(shop.take_calls(), []);
+    // Before it refuses a call, the server reads its own mailbox, to learn of a newer version.
+    for call in shop.take_calls() {
+        assert_eq!((call.fingerprint, &*call.caller), (MAILBOX, "~"));
+        assert!(call.body.is_empty());
+    }
 }
 
 #[test]
