@@ -390,3 +390,51 @@ fn one_of_something_is_not_several() {
     let ran = pasc(&["inject", counter, "--trace", &trace, "--level", "message"]);
     assert!(ran.err.contains("hardened: 1 message with "), "{}", ran.err);
 }
+
+#[test]
+fn the_error_for_a_limit_names_the_line_that_used_the_most() {
+    let folder = folder("run_costliest");
+    let source = "message Memory { n: int }\n\
+        message Time { n: int }\n\
+        on Memory(m) {\n\
+            let first = b\"a\".repeat(temporary_bytes_left() * 4 / 5)\n\
+            let second = b\"b\".repeat(first.len() / 2)\n\
+            reply Memory { n: first[m.n] + second[m.n] }\n\
+        }\n\
+        on Time(m) {\n\
+            var n = m.n\n\
+            while instructions_left() > 1000 { n += 1 }\n\
+            while n > 0 { n += 1 }\n\
+            reply Time { n }\n\
+        }\n";
+    let program = file(&folder, "costly.pasc", source);
+    for (message, line) in [("Memory", 4), ("Time", 10)] {
+        let trace = format!(r#"{{"from": "p", "type": "{message}", "body": {{"n": 1}}}}"#);
+        let trace = file(&folder, "trace.jsonl", trace);
+        for mode in ["plain", "lockstep", "sequential"] {
+            let ran = pasc(&[
+                "run",
+                &program,
+                "--trace",
+                &trace,
+                "--mode",
+                mode,
+                "--limit",
+                "instructions=100000",
+                "--limit",
+                "temporary_words=10000",
+            ]);
+            assert!(
+                ran.err.contains(&format!("--> {program}:{}:", line + 1)),
+                "{mode}: {}",
+                ran.err
+            );
+            assert!(
+                ran.err
+                    .contains(&format!("used the most is {program}:{line}:")),
+                "{mode}: {}",
+                ran.err
+            );
+        }
+    }
+}

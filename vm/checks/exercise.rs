@@ -73,6 +73,44 @@ pub(crate) fn exercise(opcode: Opcode, types: &Types, code: &mut Assembler) {
         Opcode::Mul => I::Mul { dst, left, right },
         Opcode::Div => I::Div { dst, left, right },
         Opcode::Rem => I::Rem { dst, left, right },
+        Opcode::AddFloat => I::AddFloat { dst, left, right },
+        Opcode::SubFloat => I::SubFloat { dst, left, right },
+        Opcode::MulFloat => I::MulFloat { dst, left, right },
+        Opcode::DivFloat => I::DivFloat { dst, left, right },
+        Opcode::LtFloat => I::LtFloat {
+            dst: BOOL,
+            left,
+            right,
+        },
+        Opcode::LeFloat => I::LeFloat {
+            dst: BOOL,
+            left,
+            right,
+        },
+        Opcode::ConvertInt => I::ConvertInt { dst, src: THREE },
+        Opcode::ListBorrow | Opcode::ListArrange => {
+            emit(
+                code,
+                I::New {
+                    dst: PLACE,
+                    size: Words(1),
+                },
+            );
+            for value in [FIVE, THREE] {
+                emit(
+                    code,
+                    I::ListBorrow {
+                        place: PLACE,
+                        value,
+                        ty: list,
+                    },
+                );
+            }
+            I::ListArrange {
+                place: PLACE,
+                ty: list,
+            }
+        }
         Opcode::AddImm => I::AddImm {
             dst,
             left,

@@ -71,6 +71,8 @@ impl Origins {
             read.clear();
         } else if is(&["mov", "lea", "set", "tzcnt", "bsf"]) && !is_memory(written[0])
             || read.len() == 3 && is(&["imul"])
+            // These replace the float in their target.
+            || is(&["sqrtsd", "cvtsi2sd"])
         {
             read.pop();
         }
@@ -152,6 +154,11 @@ fn each_way_to_pass_a_value_is_found() {
             "mixes the lanes",
         ),
         ("xor %r10,(%rsi); ret", "another function left"),
+        ("sqrtsd %xmm1,%xmm0; ret", "another function left"),
+        (
+            "cvtsi2sdq (%rdi),%xmm0; movq %xmm0,(%rsi); ret",
+            "mixes the lanes",
+        ),
         ("mov %r9,(%rsi); ret", "the signature to a lane"),
         ("lea 8(%rdx),%r8; jmp *(%rcx,%rax,8)", "of the wrong lane"),
     ] {

@@ -7,9 +7,9 @@ use std::collections::BTreeSet;
 use pasc_vm::types::TypeTable;
 
 use super::liveness::{Remains, is_dead};
-use super::notes::{Choice, Owner, Plan};
+use super::notes::{Choice, Note, Owner, Plan};
 use super::path::Root;
-use super::steps::Steps;
+use super::steps::{Step, Steps};
 use super::trace::{Finding, Reason, Trace};
 use super::warning::{has_containers, warning};
 
@@ -26,6 +26,9 @@ struct Round<'a> {
 
 /// Returns whether the plan changed.
 pub(super) fn decide(types: &TypeTable, steps: &Steps, trace: &Trace, plan: &mut Plan) -> bool {
+    if recall_loans(steps, trace, plan) {
+        return true;
+    }
     let is_store = |finding: &&Finding| matches!(finding.reason, Reason::Stored);
     let stores = trace.findings.iter().filter(is_store);
     let mut round = Round {
@@ -46,9 +49,40 @@ pub(super) fn decide(types: &TypeTable, steps: &Steps, trace: &Trace, plan: &mut
     }
     let changed = !round.decided.is_empty();
     let choices = trace.choices.iter();
-    choices.fold(changed, |changed, (site, choice)| {
+    let changed = choices.fold(changed, |changed, (site, choice)| {
         plan.choose(*site, *choice) | changed
-    })
+    });
+    changed || build_unstored_sums(steps, plan)
+}
+
+/// Lets the lists own their elements that cannot borrow them, or else copies the first element that needs it. Returns whether there was any.
+fn recall_loans(steps: &Steps, trace: &Trace, plan: &mut Plan) -> bool {
+    for site in &trace.recalled_lists {
+        plan.choose(*site, Choice::Copy);
+    }
+    let element = trace.recalled_elements.iter().min();
+    !trace.recalled_lists.is_empty()
+        || element.is_some_and(|step| plan.choose(steps.value(*step).site, Choice::Copy))
+}
+
+/// A sum may take room in the state only on its way to another place. Returns whether any had to become a new list instead.
+fn build_unstored_sums(steps: &Steps, plan: &mut Plan) -> bool {
+    let mut changed = false;
+    for step in &steps.all {
+        if let Step::Note(Note::Owned(
+            _,
+            Owner::Sum {
+                site,
+                choice: Choice::Hold,
+                result,
+            },
+        )) = *step
+            && plan.choice(result) != Choice::Detach
+        {
+            changed |= plan.choose(site, Choice::Copy);
+        }
+    }
+    changed
 }
 
 impl Round<'_> {
@@ -66,7 +100,19 @@ impl Round<'_> {
                 _ => true,
             };
             if !is_right {
-                self.choose(step, Choice::Pinned);
+                // A place that adopts its next value must be left empty.
+                let value = self.steps.value(step);
+                let detaches = value.choice == Choice::Reuse
+                    && has_containers(self.types, value.ty)
+                    && self.can_detach(step);
+                self.choose(
+                    step,
+                    if detaches {
+                        Choice::Detach
+                    } else {
+                        Choice::Pinned
+                    },
+                );
             }
         }
     }
@@ -92,6 +138,11 @@ impl Round<'_> {
         if is_wish {
             return;
         }
+        if let Reason::Owned(Owner::Sum { site, .. }) = finding.reason {
+            self.plan.choose(site, Choice::Copy);
+            self.decided.insert(step);
+            return;
+        }
         if value.choice == Choice::Plain && value.looped.is_some_and(|it| it.may_resume) {
             return self.choose(step, Choice::Resume);
         }
@@ -112,17 +163,26 @@ impl Round<'_> {
         if value.choice != Choice::Plain {
             return None;
         }
-        if !matches!(reason, Reason::Stored) && self.can_reuse(step) {
+        // A container takes a sum back without a copy only if it was detached.
+        let returns = matches!(reason, Reason::Owned(Owner::Sum { .. })) && self.is_element(step);
+        if !returns && !matches!(reason, Reason::Stored) && self.can_reuse(step) {
             return Some(Choice::Reuse);
         }
         // A string is cheap to copy to the arena, and its place then reuses its block.
         let is_large = has_containers(self.types, value.ty);
         let helps = match reason {
-            Reason::Owned(Owner::Variable(_, choice, _)) => is_large && choice != Choice::Pinned,
+            Reason::Owned(Owner::Variable(_, choice, _) | Owner::Sum { choice, .. }) => {
+                is_large && choice != Choice::Pinned
+            }
             Reason::Owned(_) => false,
             _ => is_large || self.stored.contains(&step) && self.may_be_in_state(step),
         };
         (helps && self.can_detach(step)).then_some(Choice::Detach)
+    }
+
+    fn is_element(&self, step: usize) -> bool {
+        let mut sources = self.trace.sources.get(&step).into_iter().flatten();
+        sources.any(|source| !source.path.steps.is_empty())
     }
 
     fn may_be_in_state(&self, step: usize) -> bool {
@@ -157,7 +217,10 @@ impl Round<'_> {
         let mut sources = self.trace.sources.get(&step).into_iter().flatten();
         sources.all(|it| {
             let is_own = !it.is_indirect && !it.path.is_visited() && it.path.root != Root::Given;
-            is_own && is_dead(self.steps, &self.trace.accesses, step, &it.path, remains)
+            // Only registers lead to such memory. If one of them still needs it, the next round takes the choice back.
+            let is_tried = remains != Remains::Nothing && it.path.root.is_unnamed();
+            is_own
+                && (is_tried || is_dead(self.steps, &self.trace.accesses, step, &it.path, remains))
         })
     }
 }

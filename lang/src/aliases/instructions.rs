@@ -80,6 +80,7 @@ impl Tracer<'_> {
                 let term = self.computed(opcode, list, self.registers.term(index));
                 let key = self.registers.key(index);
                 self.derive(dst, term, list, |path| path.inside(key.clone()));
+                self.enter_element(dst);
             }
             I::MapFind { dst, map, key, ty } | I::MapAt { dst, map, key, ty } => {
                 self.read(map, Extent::Word(0));
@@ -222,12 +223,7 @@ impl Tracer<'_> {
                 length: value,
                 ty,
             }
-            | I::Append { place, value, ty }
-            | I::DropFront {
-                place,
-                count: value,
-                ty,
-            } => {
+            | I::Append { place, value, ty } => {
                 let places = self.written(place, ty, &[value]);
                 self.rearrange(&places, !matches!(instruction, I::ListPush { .. }));
                 self.must_last(value, Reason::Operand);
@@ -244,6 +240,8 @@ impl Tracer<'_> {
                 self.stored(value, &[Path::whole(root)], true);
                 self.renew(dst, root);
             }
+            I::ListBorrow { place, value, ty } => self.borrow(place, value, ty),
+            I::ListArrange { place, .. } => self.read(place, Extent::Whole),
             I::Call { base, .. } => self.call(base),
             // No value refers to a timer. An attempt that is undone changes only its own result, which has no views yet.
             I::TimerSet { .. } | I::TimerCancel { .. } | I::Attempt { .. } | I::Undo {} => {
@@ -310,7 +308,10 @@ impl Tracer<'_> {
         }
         // A new value belongs to the record from now on; the record only borrows the others.
         let loans = self.registers.loans(src).to_vec();
-        for loan in loans.into_iter().filter(|it| !it.values.is_empty()) {
+        for loan in loans
+            .into_iter()
+            .filter(|loan| !loan.values.is_empty() || loan.borrower.is_some())
+        {
             if let Some(record) = self.registers.0.get_mut(&base) {
                 record.add(&Loan {
                     is_indirect: true,
@@ -322,13 +323,12 @@ impl Tracer<'_> {
 
     /// The instruction still reads the register while it writes.
     fn must_last(&mut self, register: Reg, reason: Reason) {
-        let changes = self
-            .registers
-            .loans(register)
-            .iter()
-            .flat_map(|it| &it.changes);
-        let own: Vec<_> = changes.filter(|it| it.step == self.step).cloned().collect();
-        own.iter().for_each(|change| self.see(change, reason));
+        let step = self.step;
+        for loan in self.registers.loans(register).to_vec() {
+            for change in loan.changes.iter().filter(|change| change.step == step) {
+                self.see(&loan, change, reason);
+            }
+        }
     }
 
     /// The value in a register was written to one of these places.
@@ -448,7 +448,12 @@ impl Tracer<'_> {
         let opcode = instruction.opcode();
         let constant = |value: i32| Some(Term::Constant(opcode, value.cast_unsigned()));
         match instruction {
-            I::New { .. } => self.renew(dst, Root::Block(self.step)),
+            I::New { .. } => {
+                // Filling these words does not change those from earlier turns of a loop.
+                self.registers
+                    .rename(Root::Block(self.step), Root::Made(self.step));
+                self.renew(dst, Root::Block(self.step));
+            }
             I::Own { value, ty, .. } => {
                 let is_string = matches!(
                     self.module.types.get(ty),
@@ -463,6 +468,14 @@ impl Tracer<'_> {
             I::Sender { .. } | I::SelfAddress { .. } => self.set(dst, constant(0), &[]),
             I::AddImm { left, value, .. } => {
                 self.set(dst, self.computed(opcode, left, constant(value.0)), &[]);
+            }
+            I::Add { left, right, .. }
+            | I::Sub { left, right, .. }
+            | I::Mul { left, right, .. }
+            | I::Div { left, right, .. }
+            | I::Rem { left, right, .. } => {
+                let term = self.computed(opcode, left, self.registers.term(right));
+                self.set(dst, term.filter(Term::is_small), &[]);
             }
             _ => match opcode.output() {
                 Output::Plain => self.set(dst, None, &[]),

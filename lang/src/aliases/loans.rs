@@ -8,7 +8,8 @@ use std::ops::RangeInclusive;
 
 use pasc_vm::isa::Reg;
 
-use super::path::{Key, Path, Term};
+use super::notes::Site;
+use super::path::{Key, Path, Root, Term};
 
 /// Memory that a register may refer to.
 #[derive(Clone, PartialEq, Debug)]
@@ -22,6 +23,16 @@ pub(super) struct Loan {
     /// for a place or a new value, and so is meant to see writes.
     pub(super) values: Vec<usize>,
     pub(super) changes: Vec<Change>,
+    pub(super) borrower: Option<Borrower>,
+}
+
+/// How a loan came through a list that borrows its elements.
+#[derive(Clone, Copy, PartialEq, Debug)]
+pub(super) enum Borrower {
+    /// The register refers to the list that is made at this site.
+    List(Site),
+    /// It refers to an element of such a list.
+    Element,
 }
 
 /// A write that a loan has lived through.
@@ -45,6 +56,7 @@ impl Loan {
             is_indirect: false,
             values: Vec::new(),
             changes: Vec::new(),
+            borrower: None,
         }
     }
 
@@ -94,7 +106,14 @@ pub(super) struct Contents {
 
 impl Contents {
     pub(super) fn add(&mut self, loan: &Loan) {
-        let kind = |loan: &Loan| (loan.is_reference, loan.is_indirect, loan.latest_value());
+        let kind = |loan: &Loan| {
+            (
+                loan.is_reference,
+                loan.is_indirect,
+                loan.latest_value(),
+                loan.borrower,
+            )
+        };
         let mut known = self.loans.iter_mut();
         match known.find(|it| kind(it) == kind(loan) && it.path.has_shape_of(&loan.path)) {
             Some(known) => known.join(loan),
@@ -128,6 +147,18 @@ impl Registers {
 
     pub(super) fn key(&self, register: Reg) -> Key {
         self.term(register).map_or(Key::Unknown, Key::Is)
+    }
+
+    /// Gives the memory that all loans know as `old` another root.
+    pub(super) fn rename(&mut self, old: Root, new: Root) {
+        for loan in self.0.values_mut().flat_map(|contents| &mut contents.loans) {
+            if loan.path.root == old {
+                loan.path.root = new;
+                loan.changes
+                    .iter_mut()
+                    .for_each(|change| change.path.root = new);
+            }
+        }
     }
 
     /// Control goes back to the top of a loop with these steps, so the terms that they have made are about to be reused.

@@ -33,6 +33,7 @@
 //!
 //! The search in `lang/tests/search` compares the result with an evaluator that copies everything.
 
+mod borrowing;
 mod decide;
 mod functions;
 mod instructions;
@@ -66,7 +67,11 @@ pub(crate) fn review(
     region: &Region<'_>,
     plan: &mut Plan,
 ) -> bool {
-    if !region.notes.iter().any(|it| matches!(it.1, Note::Value(_))) {
+    if !region
+        .notes
+        .iter()
+        .any(|(_, note)| matches!(note, Note::Value(_) | Note::Borrower(..)))
+    {
         return false;
     }
     let steps = steps::Steps::new(region.items, region.notes);

@@ -106,6 +106,13 @@ pub(crate) enum Owner {
     Variable(Site, Choice, TypeId),
     /// Such a variable that is assigned to.
     Assignment,
+    /// A list that `+` extends in place, and the site of the value that is then read from there. If the left operand cannot move,
+    /// the sum is built as a new list instead.
+    Sum {
+        site: Site,
+        choice: Choice,
+        result: Site,
+    },
     /// The caller of a function that is not inlined.
     Caller,
 }
@@ -123,6 +130,10 @@ pub(crate) enum Note {
     Owned(Reg, Owner),
     /// The register holds the address of the variable with this number, which has a new value.
     Variable(Reg, u32),
+    /// The register holds the address of an empty list, which is going to borrow its elements.
+    Borrower(Reg, Site),
+    /// The register holds a value that nothing else refers to.
+    Made(Reg),
     /// The register holds a parameter.
     Parameter { register: Reg, changeable: bool },
     /// The next instruction stores the value in the place, or under a key of the map there.

@@ -65,6 +65,20 @@ pub(super) enum Term {
 }
 
 impl Term {
+    /// Whether it is quick to compare. Repeated arithmetic could double the size of a term with each step.
+    pub(super) fn is_small(&self) -> bool {
+        self.is_within(6)
+    }
+
+    fn is_within(&self, depth: u32) -> bool {
+        match self {
+            Term::Computed(_, terms) => {
+                depth > 0 && terms.0.is_within(depth - 1) && terms.1.is_within(depth - 1)
+            }
+            _ => true,
+        }
+    }
+
     /// Whether it means something else once one of the steps has run again.
     pub(super) fn depends_on(&self, steps: &RangeInclusive<usize>) -> bool {
         match self {

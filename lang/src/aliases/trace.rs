@@ -47,6 +47,10 @@ pub(super) struct Trace {
     pub(super) findings: Vec<Finding>,
     /// Choices for stores and variables, which depend on no other.
     pub(super) choices: Vec<(Site, Choice)>,
+    /// The lists that cannot borrow their elements, and the sums that cannot extend such a list.
+    pub(super) recalled_lists: Vec<Site>,
+    /// The steps of the values that must be copied out of such a list.
+    pub(super) recalled_elements: Vec<usize>,
 }
 
 /// How much of what a register refers to an instruction reads.
@@ -157,6 +161,8 @@ impl<'a> Tracer<'a> {
     fn note(&mut self, note: Note) {
         match note {
             Note::Value(value) => self.value(value),
+            Note::Borrower(cell, site) => self.begin_borrowing(cell, site),
+            Note::Made(register) => self.renew(register, Root::Made(self.step)),
             Note::Reread(register) => self.read(register, Extent::Whole),
             Note::Owned(register, owner) => self.owned(register, owner),
             Note::Variable(register, number) => {
@@ -262,12 +268,22 @@ impl<'a> Tracer<'a> {
     fn owned(&mut self, register: Reg, owner: Owner) {
         self.read(register, Extent::Whole);
         let loans = self.registers.loans(register).to_vec();
+        if let Owner::Sum { site, .. } = owner
+            && loans.iter().any(|loan| loan.borrower.is_some())
+        {
+            return self.trace.recalled_lists.push(site);
+        }
         let is_held = |loan: &Loan| matches!(loan.path.root, Root::Held(_));
         let mut holds = false;
-        if let Owner::Variable(site, choice, ty) = owner {
-            let may_hold =
-                choice != Choice::Pinned && super::has_containers(&self.module.types, ty);
-            holds = may_hold && loans.iter().any(is_held);
+        let holder = match owner {
+            Owner::Variable(site, choice, ty) => {
+                Some((site, choice, super::has_containers(&self.module.types, ty)))
+            }
+            Owner::Sum { site, choice, .. } => Some((site, choice, true)),
+            Owner::Assignment | Owner::Caller => None,
+        };
+        if let Some((site, choice, is_large)) = holder {
+            holds = is_large && choice != Choice::Pinned && loans.iter().any(is_held);
             if holds || choice == Choice::Hold {
                 let choice = if holds { Choice::Hold } else { Choice::Pinned };
                 self.trace.choices.push((site, choice));
@@ -299,7 +315,7 @@ impl<'a> Tracer<'a> {
             if matches!(root, Root::Held(_)) {
                 self.trace.choices.push((site, Choice::Adopt));
             }
-            if may_move && !stays {
+            if may_move && !stays && loan.borrower.is_none() {
                 self.find(&loan, Reason::Stored);
             }
         }
@@ -325,7 +341,7 @@ impl<'a> Tracer<'a> {
     }
 
     pub(super) fn find(&mut self, loan: &Loan, reason: Reason) {
-        if !loan.values.is_empty() {
+        if !self.recall(loan, loan.latest_value()) && !loan.values.is_empty() {
             self.trace.findings.push(Finding {
                 values: loan.values.clone(),
                 root: loan.path.root,
@@ -334,8 +350,11 @@ impl<'a> Tracer<'a> {
         }
     }
 
-    /// Notes that a change is seen.
-    pub(super) fn see(&mut self, change: &Change, reason: Reason) {
+    /// Notes that a change is seen through a loan.
+    pub(super) fn see(&mut self, loan: &Loan, change: &Change, reason: Reason) {
+        if self.recall(loan, Some(change.value)) {
+            return;
+        }
         let mut values = match self.trace.sources.get(&change.value).map(Vec::as_slice) {
             Some([source]) => source.values.clone(),
             _ => Vec::new(),
@@ -367,7 +386,7 @@ impl<'a> Tracer<'a> {
                     Extent::Whole => change.path.meets(&path),
                 };
                 if is_seen || change.is_total {
-                    self.see(change, Reason::Changed(change.step));
+                    self.see(&loan, change, Reason::Changed(change.step));
                 }
             }
             if !matches!(extent, Extent::Address) {

@@ -120,6 +120,11 @@ fn local((local, ty): (LocalId, TypeId), span: Span) -> Expr {
     Expr::local(local, ty, span)
 }
 
+/// Whether patterns look at the result of `get`. Their `var` names can then be ordinary variables, into which a value can move.
+pub(super) fn is_lookup(subject: &ast::Expr) -> bool {
+    matches!(&subject.kind, ast::ExprKind::Method(_, name, _) if name.text == "get")
+}
+
 /// Whether a pattern has a name through which the value can be changed.
 pub(super) fn has_alias(pattern: &ast::Pattern) -> bool {
     match &pattern.kind {

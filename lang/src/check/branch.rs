@@ -2,7 +2,7 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::alias::{Alias, has_alias};
+use super::alias::{Alias, has_alias, is_lookup};
 use super::checker::{Checker, all};
 use super::pattern::{Part, Taken, all_of, is_flat, joined, lets};
 use super::shape::Shape;
@@ -131,7 +131,10 @@ impl Checker<'_> {
         self.scoped(|checker| {
             let mut patterns = value.arms.iter().flat_map(|arm| &arm.patterns);
             let mut bound = Bound::new();
-            let subject = checker.matched(&value.subject, patterns.any(has_alias), &mut bound);
+            // Later arms see what a guard has changed.
+            let has_guards = value.arms.iter().any(|arm| arm.condition.is_some());
+            let change = patterns.any(has_alias) && (has_guards || !is_lookup(&value.subject));
+            let subject = checker.matched(&value.subject, change, &mut bound);
             let is_value = usize::from(matches!(asked, Asked::Value(_)));
             checker.scope.values += is_value;
             let arms = checker.arms(value, subject, asked, span, &mut bound);
@@ -337,7 +340,8 @@ impl Checker<'_> {
         let holds = match condition {
             ast::Condition::Holds(value) => self.expr_of(value, bool)?,
             ast::Condition::Matches(pattern, value) => {
-                let subject = self.matched(value, has_alias(pattern), &mut bound);
+                let subject =
+                    self.matched(value, has_alias(pattern) && !is_lookup(value), &mut bound);
                 let Some((value, variable)) = subject else {
                     self.declare_names(pattern);
                     return None;

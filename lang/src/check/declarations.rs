@@ -66,6 +66,7 @@ impl<'a> Checker<'a> {
         self.watch_parts(&mut module)?;
         self.add_prebuilt(&mut module)?;
         module.types = std::mem::take(&mut self.names.types);
+        super::stored_back::read_from_places(&mut module);
         Some(module)
     }
 

@@ -138,7 +138,7 @@ impl Checker<'_> {
                 StatementKind::Assign { place, value }
             }
             Receiver::List(_) => {
-                let value = self.list_lambda(value, name, arguments, None, span)?;
+                let value = self.filtered(value, name, arguments, span)?;
                 StatementKind::Assign { place, value }
             }
             _ => {

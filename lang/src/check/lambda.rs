@@ -1,11 +1,13 @@
 //! The methods that take a function of an element, such as `sorted`, `find` and `map`. The function's body becomes part of the caller.
 
+use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
 use super::order::jumps;
 use super::pattern::lets;
+use crate::aliases::has_containers;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
@@ -109,6 +111,48 @@ impl Checker<'_> {
         })
     }
 
+    /// Whether a filter or sort should move the elements: they are dear to copy, and its result replaces the list. A wrong guess
+    /// changes only the cost.
+    fn moves_elements(&self, list: &Expr, name: &ast::Name) -> bool {
+        let replaces = ["retain", "sort"].contains(&name.text.as_str())
+            || self.scope.replacing_method == Some(name.span);
+        replaces
+            && self
+                .hinted_element(Some(list.ty))
+                .is_some_and(|element| has_containers(self.types(), element))
+    }
+
+    /// `xs.filter(x => condition)`, and the new value for `retain`.
+    pub(super) fn filtered(
+        &mut self,
+        list: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        if !self.moves_elements(&list, name) {
+            return self.list_lambda(list, name, arguments, None, span);
+        }
+        self.bound(list, |checker, local, ty, _| {
+            let list = Expr::local(local, ty, span);
+            let filter = checker.list_lambda(list.clone(), name, arguments, None, span)?;
+            let ExprKind::ListComprehension { mut clause, .. } = filter.kind else {
+                unreachable!("a filter is a comprehension");
+            };
+            let item = clause.condition.take()?;
+            let ty = checker
+                .names
+                .intern(Type::List { element: item.ty }, span)?;
+            let verdicts = Expr::new(ExprKind::ListComprehension { item, clause }, ty, span);
+            checker.library_value(
+                PRELUDE,
+                "list_kept",
+                vec![Given::Value(list), Given::Value(verdicts)],
+                span,
+            )
+        })
+    }
+
     /// `xs.min(by x => key)` and `xs.max(by x => key)`
     pub(super) fn extreme_by(
         &mut self,
@@ -182,16 +226,26 @@ impl Checker<'_> {
     pub(super) fn unwrap(&mut self, option: Expr, span: Span) -> Option<Expr> {
         self.bound(option, |checker, local, ty, _| {
             let (is_some, content) = checker.option_parts(local, ty, span)?;
-            let kind = checker.unless(
-                is_some,
-                Some(checker.text_literal("the option is `none`", span)),
-                span,
-            );
+            let reason = checker.text_literal("the option is `none`", span);
+            let fails =
+                StatementKind::Expr(checker.native_expr(Native::FailWith, vec![reason], span));
+            // The loop is never reached. It shows the verifier that only `some` gets to the content.
+            let stays = StatementKind::While {
+                condition: Expr::new(ExprKind::Bool(true), is_some.ty, span),
+                body: Block::new(Vec::new()),
+            };
+            let otherwise = Some(Block::new(
+                [fails, stays].map(|kind| Statement { kind, span }).into(),
+            ));
+            let kind = StatementKind::If {
+                arms: vec![Arm::new(is_some, Block::new(Vec::new()))],
+                otherwise,
+            };
             Some(content.after(vec![Statement { kind, span }], span))
         })
     }
 
-    /// `xs.sorted()` and `xs.sorted(by x => key)`
+    /// `xs.sorted()` and `xs.sorted(by x => key)`, and the new value for `sort`.
     pub(super) fn sorted(
         &mut self,
         list: Expr,
@@ -223,6 +277,7 @@ impl Checker<'_> {
             }
         };
         let int = self.names.basic.int;
+        let moves = self.moves_elements(&list, name);
         // Keys with their indices, which keep equal keys in order.
         self.bound(list, |checker, list, _, _| {
             let whole = |kind, ty| Expr::new(kind, ty, span);
@@ -251,6 +306,15 @@ impl Checker<'_> {
                 },
             };
             let sorted = ExprKind::Sorted(whole(keyed, pairs).into());
+            if moves {
+                let given = [whole(ExprKind::Local(list), ty), whole(sorted, pairs)];
+                return checker.library_value(
+                    PRELUDE,
+                    "list_reordered",
+                    given.map(Given::Value).into(),
+                    span,
+                );
+            }
             let place = checker.scoped(|checker| checker.declare_hidden("place", pair, span))?;
             let at = ExprKind::Field(whole(ExprKind::Local(place), pair).into(), 1);
             let list = whole(ExprKind::Local(list), ty).into();

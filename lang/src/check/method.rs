@@ -64,6 +64,16 @@ impl Checker<'_> {
         if let Some(place) = self.changed_place(base, name) {
             return self.changing_value(place?, name, arguments, span);
         }
+        // Without an option in between, the value can move on.
+        if let ast::ExprKind::Method(collection, pop, keys) = &base.kind
+            && name.text == "unwrap"
+            && arguments.is_empty()
+            && ["pop", "pop_front"].contains(&pop.text.as_str())
+            && self.module_before(collection).is_none()
+            && let Some(place) = self.changed_place(collection, pop)
+        {
+            return self.popped(place?, pop, "_unwrapped", keys, span);
+        }
         if let ast::ExprKind::Name(of) = &base.kind
             && of.starts_with(|first: char| first.is_ascii_uppercase())
         {
@@ -150,7 +160,8 @@ impl Checker<'_> {
             ("find", Receiver::List(element)) => {
                 return self.find_item(base, element, arguments, name, span);
             }
-            ("map" | "filter" | "any" | "all", Receiver::List(_)) => {
+            ("filter", Receiver::List(_)) => return self.filtered(base, name, arguments, span),
+            ("map" | "any" | "all", Receiver::List(_)) => {
                 return self.list_lambda(base, name, arguments, hint, span);
             }
             ("min" | "max", Receiver::List(_)) if !arguments.is_empty() => {
@@ -267,12 +278,7 @@ impl Checker<'_> {
                 let item = self.expr_of(item, element)?;
                 (ExprKind::Insert(place.into(), item.into()), basic.bool)
             }
-            ("pop" | "pop_front", _) => {
-                let function = self.receiver(place.ty).prelude_function(&name.text);
-                let given = [Given::Place(place)].into_iter();
-                let given = given.chain(arguments.iter().map(Given::Written)).collect();
-                return self.prelude_value(&function, given, name, None, span);
-            }
+            ("pop" | "pop_front", _) => return self.popped(place, name, "", arguments, span),
             (other, _) => {
                 let message =
                     format!("`{other}` changes its collection and does not return a value");
@@ -290,6 +296,21 @@ impl Checker<'_> {
             self.scope.locals[local.0].used = true;
         }
         Some(Expr::new(kind, ty, span))
+    }
+
+    /// `pop` or `pop_front`, by the function of the prelude that has this suffix.
+    fn popped(
+        &mut self,
+        place: Place,
+        name: &ast::Name,
+        suffix: &str,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        let function = self.receiver(place.ty).prelude_function(&name.text) + suffix;
+        let given = [Given::Place(place)].into_iter();
+        let given = given.chain(arguments.iter().map(Given::Written)).collect();
+        self.prelude_value(&function, given, name, None, span)
     }
 
     /// `base.contains(item)`, which is `item in base` but for the order.

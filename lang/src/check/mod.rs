@@ -57,6 +57,7 @@ mod sketch;
 mod stale;
 mod startup;
 mod statement;
+mod stored_back;
 mod test;
 mod text;
 mod trees;

@@ -168,13 +168,11 @@ impl Checker<'_> {
                     text: name.clone(),
                     span,
                 };
-                if let Some(local) = self.declare(&name, Some(ty), changeable) {
-                    if part.steps.is_empty() {
-                        // The name stands for the whole of it.
-                        self.scope.locals[part.local.0].parts_only = false;
-                    }
-                    taken.bound.push((local, part.clone(), span));
-                }
+                self.bind_name(&name, part, changeable, taken);
+                Some(Shape::Any)
+            }
+            PatternKind::Var(name) if part.variable.is_none() => {
+                self.bind_name(name, part, true, taken);
                 Some(Shape::Any)
             }
             PatternKind::Var(name) => {
@@ -550,6 +548,17 @@ impl Checker<'_> {
         let reported = self.names.diagnostics.len();
         self.declare_names(pattern);
         self.names.diagnostics.truncate(reported);
+    }
+
+    /// Declares a variable that starts with the value of a part.
+    fn bind_name(&mut self, name: &ast::Name, part: &Part, changeable: bool, taken: &mut Taken) {
+        if let Some(local) = self.declare(name, Some(part.ty()), changeable) {
+            if part.steps.is_empty() {
+                // The name stands for the whole of it.
+                self.scope.locals[part.local.0].parts_only = false;
+            }
+            taken.bound.push((local, part.clone(), name.span));
+        }
     }
 
     /// A value of the type that has none of the shapes, as a pattern.

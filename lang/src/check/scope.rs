@@ -128,6 +128,8 @@ pub(super) struct Scope {
     /// expression.
     pub(super) values: usize,
     pub(super) unstable: Vec<Root>,
+    /// The name of the method in the latest assignment of the form `xs = xs.method(…)`.
+    pub(super) replacing_method: Option<Span>,
     /// What the code may do itself.
     pub(super) effects: Effects,
     /// Where `var` names from patterns are used, alone or as the start of a place.
@@ -165,6 +167,7 @@ impl Scope {
             failing: BTreeMap::new(),
             values: 0,
             unstable: Vec::new(),
+            replacing_method: None,
             effects: Effects::default(),
             alias_uses: BTreeMap::new(),
             sketches: BTreeMap::new(),

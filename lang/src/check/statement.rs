@@ -3,7 +3,7 @@
 use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
-use super::alias::has_alias;
+use super::alias::{has_alias, is_lookup};
 use super::block::ends_with;
 use super::branch::Asked;
 use super::checker::Checker;
@@ -243,7 +243,7 @@ impl Checker<'_> {
         else {
             return None;
         };
-        if has_alias(pattern) {
+        if has_alias(pattern) && !is_lookup(value) {
             let mut bound = Vec::new();
             let mut subject = self.matched(value, true, &mut bound);
             if let (Some(ty), Some((value, _))) = (ty, &subject) {
@@ -299,6 +299,11 @@ impl Checker<'_> {
         value: &ast::Expr,
         span: Span,
     ) -> Option<StatementKind> {
+        if let (None, ast::ExprKind::Method(base, name, _)) = (operator, &value.kind)
+            && has_same_names(base, place)
+        {
+            self.scope.replacing_method = Some(name.span);
+        }
         let Some(place) = self.place(place, Change::Assignment) else {
             self.expr(value, None);
             return None;
@@ -465,4 +470,17 @@ fn is_pushed(place: &Place, value: &Expr) -> bool {
     // What lies inside a collection of the state is looked up for each write.
     let moves = indexed && matches!(place.root, Root::State(_));
     items.len() <= if moves { 1 } else { MAX_PUSHED }
+}
+
+/// Whether two expressions name the same variable and fields. Their keys may differ.
+fn has_same_names(one: &ast::Expr, other: &ast::Expr) -> bool {
+    use ast::ExprKind::{Field, Index, Name};
+    match (&one.kind, &other.kind) {
+        (Name(one), Name(other)) => one == other,
+        (Field(one, field), Field(other, other_field)) => {
+            field.text == other_field.text && has_same_names(one, other)
+        }
+        (Index(one, _), Index(other, _)) => has_same_names(one, other),
+        _ => false,
+    }
 }

@@ -4,7 +4,7 @@
 use pasc_vm::program::migrations::MIGRATIONS;
 use std::collections::BTreeSet;
 
-use super::shapes::appended;
+use super::shapes::appends;
 use crate::aliases::has_containers;
 use crate::typed::walk;
 use crate::typed::*;
@@ -234,7 +234,7 @@ impl walk::Visitor for Changes {
         // The place is going to be met, too.
         if let StatementKind::Assign { place, value } = &statement.kind
             && let (Root::Local(local), []) = (place.root, &place.path[..])
-            && appended(place, value).is_none()
+            && !appends(place, value)
         {
             self.0[local.0] -= 1;
         }

@@ -189,19 +189,31 @@ impl Code<'_, '_> {
         wanted: Option<Reg>,
     ) -> Operand {
         let result = self.destination(wanted);
+        self.each_arm(arms, otherwise, |code, value| {
+            code.compute_into(value, result.register)
+        });
+        result
+    }
+
+    /// Chooses an arm and runs its statements. `finish` makes the code for an arm's value.
+    pub(super) fn each_arm(
+        &mut self,
+        arms: &[Arm],
+        otherwise: &Block,
+        finish: impl Fn(&mut Self, &Expr),
+    ) {
         let end = self.mark();
         for arm in arms {
             let next = self.mark();
             let before = self.open.len();
             self.enter_arm(arm, next);
-            self.value_block(&arm.block, result.register);
+            self.finish_block(&arm.block, &finish);
             self.jump(end, arm.span());
             self.place_mark(next);
             self.close(before);
         }
-        self.value_block(otherwise, result.register);
+        self.finish_block(otherwise, &finish);
         self.place_mark(end);
-        result
     }
 
     /// Goes to `next` unless all conditions of the arm hold, and declares what its block sees.

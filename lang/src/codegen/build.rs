@@ -10,6 +10,7 @@ use pasc_vm::program::{MessageSchema, Region};
 use pasc_vm::verify::{Fault, verify};
 
 use super::generator::{Caller, Generator};
+use super::rebuilt;
 use super::scripts::Script;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::Files;
@@ -75,7 +76,8 @@ fn generate_except(
     let is_optimised = |owner| build.optimises && !refused.contains(&owner);
     let mut generator = Generator::new(module, &is_optimised);
     generator.called_functions();
-    let warnings = std::mem::take(&mut generator.plan.warnings);
+    let mut warnings = std::mem::take(&mut generator.plan.warnings);
+    warnings.extend(rebuilt::warnings(module, &generator.inlined));
     let tests = match build.with_tests {
         true => generator.tests(files),
         false => Vec::new(),

@@ -396,6 +396,11 @@ impl Code<'_, '_> {
         span: Span,
     ) -> Operand {
         let found = self.find(key, map, span);
+        self.is_found(found, wanted, span)
+    }
+
+    /// Whether the result of a lookup, which is used up, is an address.
+    pub(super) fn is_found(&mut self, found: Operand, wanted: Option<Reg>, span: Span) -> Operand {
         let zero = self.word(0, None, span);
         self.release(found);
         self.release(zero);

@@ -56,6 +56,12 @@ impl Code<'_, '_> {
         if let Some(first) = self.part(expr) {
             return self.part_value(expr, first, wanted);
         }
+        if let Some(list) = self
+            .grown_list(expr, wanted)
+            .or_else(|| self.borrowing_list(expr, wanted))
+        {
+            return list;
+        }
         match &expr.kind {
             ExprKind::Int(_) | ExprKind::Bool(_) => unreachable!("literals are constant"),
             ExprKind::Float(number) => {
@@ -213,7 +219,9 @@ impl Code<'_, '_> {
             ExprKind::Call(function, arguments) => self.call(*function, arguments, wanted, span),
             ExprKind::Block(block) => {
                 let result = self.destination(wanted);
-                self.value_block(block, result.register);
+                self.finish_block(block, |code, value| {
+                    code.compute_into(value, result.register)
+                });
                 result
             }
         }

@@ -6,6 +6,7 @@
 mod analysis;
 mod append;
 mod attempt;
+mod borrowing;
 mod branch;
 mod build;
 mod call;
@@ -26,6 +27,7 @@ mod partial;
 mod parts;
 mod place;
 mod program;
+mod rebuilt;
 mod registers;
 #[doc(hidden)]
 mod scripts;

@@ -118,21 +118,10 @@ impl Code<'_, '_> {
                 }
             }
             ExprKind::If { arms, otherwise } if self.is_record(value.ty) => {
-                let end = self.mark();
-                for arm in arms {
-                    let next = self.mark();
-                    let before = self.open.len();
-                    self.enter_arm(arm, next);
-                    self.spread_block(&arm.block, first);
-                    self.jump(end, arm.span());
-                    self.place_mark(next);
-                    self.close(before);
-                }
-                self.spread_block(otherwise, first);
-                self.place_mark(end);
+                self.each_arm(arms, otherwise, |code, value| code.spread(value, first));
             }
             ExprKind::Block(block) if self.is_record(value.ty) => {
-                self.spread_block(block, first);
+                self.finish_block(block, |code, value| code.spread(value, first));
             }
             ExprKind::Call(function, arguments)
                 if self.is_record(value.ty)
@@ -201,15 +190,6 @@ impl Code<'_, '_> {
         slot.registers()
             .for_each(|register| self.registers.release(register));
         true
-    }
-
-    fn spread_block(&mut self, block: &Block, first: Reg) {
-        let before = self.open.len();
-        self.block_statements(&block.statements);
-        if let Some(value) = self.reached_value(block) {
-            self.spread(value, first);
-        }
-        self.close(before);
     }
 
     /// A part of a local as a value: its register, or memory with its words.

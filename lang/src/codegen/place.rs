@@ -22,7 +22,7 @@ impl Code<'_, '_> {
         {
             return self.assign_local(local, value, span);
         }
-        if self.store_spread(place, value) || self.drop_assigned(place, value, span) {
+        if self.store_spread(place, value) {
             return;
         }
         let (new, site) = (self.stored_value(value), self.site(value, Role::Store));

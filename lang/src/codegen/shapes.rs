@@ -1,7 +1,6 @@
 //! Expressions of a certain form, for which there is cheaper code than the general one.
 
-use pasc_vm::natives::Native;
-
+use super::collection::is_empty_literal;
 use crate::typed::*;
 
 /// How many values one assignment appends one by one.
@@ -29,27 +28,31 @@ pub(super) fn appended<'e>(place: &Place, value: &'e Expr) -> Option<(&'e Expr, 
     // An address can be joined with a text, but not appended to one.
     let fits =
         (1..=MAX_APPENDED).contains(&added.len()) && added.iter().all(|it| it.ty == place.ty);
-    (fits && is_place(old, place.root, &place.path)).then_some((old, added))
+    (fits && is_old_value(old, place)).then_some((old, added))
 }
 
-/// The parts of `place = place[n..]` on bytes: the old value, and `n`.
-pub(super) fn dropped<'e>(place: &Place, value: &'e Expr) -> Option<(&'e Expr, &'e Expr)> {
-    let ExprKind::Block(block) = &value.kind else {
-        return None;
+/// Whether the value appends to the place, itself or in an arm of an `if`.
+pub(super) fn appends(place: &Place, value: &Expr) -> bool {
+    let ExprKind::If { arms, otherwise } = &value.kind else {
+        return appended(place, value).is_some();
     };
-    let (statements, value) = (&block.statements[..], block.value.as_ref()?);
-    let ([statement], ExprKind::Native(Native::SliceBytes, arguments)) = (statements, &value.kind)
-    else {
-        return None;
-    };
-    let (StatementKind::Let { local, value: old }, [whole, from, to]) =
-        (&statement.kind, &arguments[..])
-    else {
-        return None;
-    };
-    let is_whole = |expr: &Expr| matches!(expr.kind, ExprKind::Local(it) if it == *local);
-    let to_end = matches!(&to.kind, ExprKind::BytesLen(of) if is_whole(of));
-    (is_whole(whole) && to_end && is_place(old, place.root, &place.path)).then_some((old, from))
+    // Each arm evaluates the keys of the place. They are simple, or no arm would append.
+    let blocks = arms.iter().map(|arm| &arm.block).chain([otherwise]);
+    blocks
+        .filter_map(|block| block.value.as_deref())
+        .any(|value| appends(place, value))
+}
+
+/// Whether an expression reads the place, or a literal if the place's key is missing.
+pub(super) fn is_old_value(expr: &Expr, place: &Place) -> bool {
+    match (&expr.kind, place.path.split_last()) {
+        (ExprKind::GetOr(map, read, default), Some((PathStep::Index { key, .. }, path))) => {
+            (matches!(default.kind, ExprKind::Blob(_)) || is_empty_literal(default))
+                && is_same_key(read, key)
+                && is_place(map, place.root, path)
+        }
+        _ => is_place(expr, place.root, &place.path),
+    }
 }
 
 /// Whether an expression reads the place with this path. Keys are compared only if they are simple.

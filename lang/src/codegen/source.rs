@@ -84,7 +84,13 @@ impl Code<'_, '_> {
     }
 
     /// The first index of a collection that a shape covers, and the one after its last.
-    fn range_of(&mut self, list: Reg, ty: TypeId, shape: Shape<'_>, span: Span) -> [Operand; 2] {
+    pub(super) fn range_of(
+        &mut self,
+        list: Reg,
+        ty: TypeId,
+        shape: Shape<'_>,
+        span: Span,
+    ) -> [Operand; 2] {
         let Shape::Slice(from, to) = shape else {
             let from = self.word(0, None, span);
             let length = match self.is_list(ty) {

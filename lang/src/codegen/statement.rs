@@ -1,6 +1,6 @@
 //! Statements and blocks.
 
-use pasc_vm::instructions::{Instruction, Reg};
+use pasc_vm::instructions::Instruction;
 
 use super::analysis::Part;
 use super::code::Code;
@@ -160,11 +160,12 @@ impl Code<'_, '_> {
         block.value.as_deref().filter(|_| self.reachable)
     }
 
-    pub(super) fn value_block(&mut self, block: &Block, dst: Reg) {
+    /// Runs the statements of a block. `finish` makes the code for its value.
+    pub(super) fn finish_block(&mut self, block: &Block, finish: impl FnOnce(&mut Self, &Expr)) {
         let before = self.open.len();
         self.block_statements(&block.statements);
         if let Some(value) = self.reached_value(block) {
-            self.compute_into(value, dst);
+            finish(self, value);
         }
         self.close(before);
     }

@@ -29,6 +29,10 @@ pub(super) enum Role {
     Key,
     Store,
     Variable,
+    /// A list that may borrow its elements.
+    Borrower,
+    /// A list that `+` may extend in place.
+    Sum,
     /// A word of a record whose words are in registers.
     Word(u32),
 }
@@ -43,7 +47,9 @@ impl Code<'_, '_> {
             Role::Key => 4,
             Role::Store => 5,
             Role::Variable => 6,
-            Role::Word(offset) => 7 + offset,
+            Role::Borrower => 7,
+            Role::Sum => 8,
+            Role::Word(offset) => 9 + offset,
         };
         let (frame, node) = (self.frame, std::ptr::from_ref(node).addr());
         Site { frame, node, part }

@@ -8,7 +8,7 @@ use crate::SourceFile;
 
 /// The errors of a program, each with its hint.
 fn errors(program: &str) -> Vec<(String, String)> {
-    let found = crate::check(
+    let found = crate::compile(
         &SourceFile::new("hint.pasc", program).with_modules(vec![SourceFile::new("name.pasc", "")]),
     )
     .err()

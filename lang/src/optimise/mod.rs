@@ -13,6 +13,7 @@ mod flow;
 mod operands;
 mod reuse;
 mod select;
+mod specialise;
 
 #[cfg(test)]
 mod tests;
@@ -25,6 +26,7 @@ pub(crate) use operands::{RegisterSet, changes_memory, each_read, written};
 /// Runs all passes over a region.
 pub(crate) fn optimise(flow: &mut Flow, types: &TypeTable) {
     flow.tidy();
+    specialise::specialise(flow, types);
     // Before a constant is shared between blocks, where these passes would not see it.
     select::constants(flow);
     decided::skip_tests(flow);

@@ -6,8 +6,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::instructions::{Immediate, Instruction, Narrow, NativeId, Offset, Reg, Short, Target};
-use pasc_vm::natives::Native;
+use pasc_vm::instructions::{Immediate, Instruction, Narrow, Offset, Reg, Short, Target};
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 use super::dead::{before, live};
@@ -68,13 +67,6 @@ impl Known {
     fn with_constant(&self, instruction: Instruction) -> Option<Instruction> {
         use Instruction as I;
         Some(match instruction {
-            I::Native {
-                dst,
-                first: src,
-                second: index,
-                which: NativeId(which),
-                ..
-            } if which == Native::ByteAt as u32 => I::ByteAt { dst, src, index },
             I::Add { dst, left, right } => {
                 let (left, value) = self.either(left, right)?;
                 I::AddImm { dst, left, value }

@@ -7,12 +7,17 @@ pub(crate) trait Rewriter {
     fn expr(&mut self, expr: &mut Expr);
     fn statement(&mut self, statement: &mut Statement);
     /// The variables to declare before this one.
-    fn declare_before(&mut self, local: LocalId) -> Vec<(LocalId, Expr)>;
+    fn declare_before(&mut self, _local: LocalId) -> Vec<(LocalId, Expr)> {
+        Vec::new()
+    }
+    /// All parts of this block have been rewritten.
+    fn finish_block(&mut self, _block: &mut Block) {}
 }
 
 pub(crate) fn block(rewriter: &mut dyn Rewriter, block: &mut Block) {
     statements(rewriter, &mut block.statements);
     block.value.iter_mut().for_each(|it| rewriter.expr(it));
+    rewriter.finish_block(block);
 }
 
 fn statements(rewriter: &mut dyn Rewriter, statements: &mut Vec<Statement>) {

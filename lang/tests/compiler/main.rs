@@ -5,6 +5,7 @@
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 #![allow(clippy::disallowed_methods, reason = "a test reads its files")]
 
+mod cliffs;
 mod code;
 mod constants;
 mod constructs;

@@ -91,7 +91,8 @@ impl<'p, M: Mode> Host<'p, M> {
         })
     }
 
-    fn of(whose: Whose<'p>, process: Process<M>) -> Host<'p, M> {
+    fn of(whose: Whose<'p>, mut process: Process<M>) -> Host<'p, M> {
+        process.explain_limits();
         Host {
             whose,
             process,

@@ -34,7 +34,9 @@ fn every_format_ignores_the_source_and_the_order_of_handlers() {
 
 #[test]
 fn format_3_survives_edits_that_keep_the_instructions() {
-    let file = content("tests/released/836a23e/notes.pascb.listing");
+    // `split` now compiles to another native function.
+    let file =
+        content("tests/released/836a23e/notes.pascb.listing").replace("slice_text", "share_text");
     let source = content("tests/released/notes.pasc");
     let edited = moved_to_end(&source, "on Put");
     let edited = replaced(

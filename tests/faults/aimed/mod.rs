@@ -6,12 +6,24 @@ use pasc_vm::natives::Native;
 use std::collections::BTreeSet;
 
 /// The native functions that optimised code never calls.
-const NEVER_EMITTED: [Native; 6] = [
+const NEVER_EMITTED: [Native; 16] = [
     // Only builds for testing have these.
     Native::Reach,
     Native::Show,
     // The optimiser replaces it with the instruction of the same name.
     Native::ByteAt,
+    // The optimiser replaces them with instructions.
+    Native::FloatAdd,
+    Native::FloatSub,
+    Native::FloatMul,
+    Native::FloatDiv,
+    Native::IntToFloat,
+    // It replaces these with functions that share long results, or search from the end.
+    Native::SliceBytes,
+    Native::SliceText,
+    Native::Trim,
+    Native::ToBytes,
+    Native::FindLast,
     // Only program files of format 2 have these.
     Native::IsWholeInt,
     Native::ParseWholeInt,
@@ -45,7 +57,8 @@ fn the_programs_execute_every_instruction_and_native_function() {
             }
         }
     }
-    assert!(opcodes.is_empty(), "never executed: {opcodes:?}");
+    // Only program files up to format 7 have this instruction.
+    assert_eq!(opcodes, BTreeSet::from(["drop_front"]), "never executed");
     let expected = BTreeSet::from(NEVER_EMITTED.map(Native::name));
     assert_eq!(natives, expected, "never executed");
 }

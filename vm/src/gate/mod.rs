@@ -12,6 +12,7 @@ mod dispatch;
 mod drive;
 mod hardened;
 mod lockstep;
+pub(crate) mod metered;
 pub(crate) mod mode;
 mod plain;
 mod portable;

@@ -20,7 +20,7 @@ use crate::seam::touch;
 
 /// The words of a savepoint: end and depth of the call stack, writes that the log noted and the end of its pages, frames in
 /// the outbox, and what the lane's own memory saves.
-const PARTS: usize = 8;
+const PARTS: usize = 9;
 
 impl Work {
     /// Opens an attempt, whose entry is on top of the call stack.

@@ -31,6 +31,8 @@ pub(crate) struct LocalMemory {
     pub(crate) notes: Vec<u64>,
     pub(crate) held: HeldList,
     pub(crate) recent: RecentLookups,
+    /// The head of the list of blocks of the state whose bytes are still in the arena, or 0; see `values/windows.rs`.
+    pub(crate) latest_window: u64,
 }
 
 impl LocalMemory {
@@ -48,6 +50,7 @@ impl LocalMemory {
             notes: Vec::new(),
             held: HeldList::default(),
             recent: RecentLookups::default(),
+            latest_window: 0,
         }
     }
 
@@ -74,6 +77,8 @@ impl LocalMemory {
         self.notes.clear();
         self.held.clear();
         self.recent.clear();
+        touch(&self.latest_window);
+        self.latest_window = 0;
     }
 
     /// Returns the memory of an unusually large message to the system.

@@ -1,21 +1,24 @@
 //! The entries of maps that a lane has just found.
 //!
 //! Programs have no references, so they look the same key up again and again: `if k in m { m[k].n += 1 }`. A lane remembers
-//! the last key for a few maps, and forgets all of them when any entry is freed or a message ends.
+//! the last key for a few maps, and forgets all of them when any entry is freed or a message ends. In the same way, it
+//! remembers the last long slice that it has copied out of the state.
 
 use crate::seam::touch;
 
 /// How many lookups are remembered.
 const SLOTS: usize = 4;
+/// One more slot holds the copied slice: its string as the map, its first index as the key, and the copy as the entry.
+const COPY: usize = SLOTS;
 
 /// The last lookups that found an entry.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct RecentLookups {
     /// The address of each map; 0 in a slot that is not in use.
-    pub(crate) maps: [u64; SLOTS],
+    pub(crate) maps: [u64; SLOTS + 1],
     /// Each key, as a word that stands for the same value until the message ends.
-    pub(crate) keys: [u64; SLOTS],
-    pub(crate) entries: [u64; SLOTS],
+    pub(crate) keys: [u64; SLOTS + 1],
+    pub(crate) entries: [u64; SLOTS + 1],
 }
 
 impl RecentLookups {
@@ -35,7 +38,32 @@ impl RecentLookups {
     /// Remembers a lookup.
     #[inline(always)]
     pub(crate) fn set(&mut self, kind: usize, map: u64, key: u64, entry: u64) {
-        let slot = kind % SLOTS;
+        self.fill(kind % SLOTS, map, key, entry);
+    }
+
+    /// The first index and the copy of the slice that was last copied, if it is from this string.
+    pub(crate) fn copy_of(&self, string: u64) -> Option<(u64, u64)> {
+        touch(&self.maps[COPY]);
+        touch(&self.keys[COPY]);
+        touch(&self.entries[COPY]);
+        (self.maps[COPY] == string).then(|| (self.keys[COPY], self.entries[COPY]))
+    }
+
+    pub(crate) fn note_copy(&mut self, string: u64, from: u64, copy: u64) {
+        self.fill(COPY, string, from, copy);
+    }
+
+    /// This string of the state is about to be overwritten or freed.
+    #[inline(always)]
+    pub(crate) fn forget_copy(&mut self, string: u64) {
+        touch(&self.maps[COPY]);
+        if self.maps[COPY] == string {
+            self.maps[COPY] = 0;
+        }
+    }
+
+    #[inline(always)]
+    fn fill(&mut self, slot: usize, map: u64, key: u64, entry: u64) {
         for (words, word) in [
             (&mut self.maps, map),
             (&mut self.keys, key),
@@ -50,6 +78,6 @@ impl RecentLookups {
     #[inline(always)]
     pub(crate) fn clear(&mut self) {
         touch(&self.maps);
-        self.maps = [0; SLOTS];
+        self.maps = [0; SLOTS + 1];
     }
 }

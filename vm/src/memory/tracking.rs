@@ -10,7 +10,7 @@ use crate::base::trap::Trap;
 use crate::seam::touch;
 
 /// What a savepoint keeps of a lane's own memory.
-pub(crate) type Saved = [u64; 3];
+pub(crate) type Saved = [u64; 4];
 
 impl LocalMemory {
     /// Whether the word at an address of the lane is tracked, or belongs to the fixed area.
@@ -30,13 +30,19 @@ impl LocalMemory {
         self.touch_bounds();
         touch(&self.notes);
         touch(&self.held.before_attempt);
-        let saved = [self.untracked, self.notes.len(), self.held.before_attempt];
+        touch(&self.latest_window);
+        let saved = [
+            self.latest_window,
+            self.untracked as u64,
+            self.notes.len() as u64,
+            self.held.before_attempt as u64,
+        ];
         self.held.before_attempt = self.held.len();
-        saved.map(|number| number as u64)
+        saved
     }
 
     /// Ends an attempt. Its notes stay only if an attempt around it tracks the arena.
-    pub(crate) fn end_attempt(&mut self, [untracked, _, held]: Saved) {
+    pub(crate) fn end_attempt(&mut self, [_, untracked, _, held]: Saved) {
         self.touch_bounds();
         touch(&self.notes);
         touch(&self.held.before_attempt);
@@ -47,7 +53,9 @@ impl LocalMemory {
     }
 
     /// Takes back the writes of the innermost attempt, and forgets what it detached.
-    pub(crate) fn undo(&mut self, [_, noted, _]: Saved) {
+    pub(crate) fn undo(&mut self, [window, _, noted, _]: Saved) {
+        touch(&self.latest_window);
+        self.latest_window = window;
         self.touch_bounds();
         touch(&self.notes);
         touch(self.notes.as_slice());

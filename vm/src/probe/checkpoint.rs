@@ -81,6 +81,7 @@ fn copy_work(this: &mut Work, that: &Work) {
     local.words.clone_from(&that.local.words);
     local.recent.clone_from(&that.local.recent);
     local.scratch.clone_from(&that.local.scratch);
+    local.latest_window = that.local.latest_window;
     local.untracked = that.local.untracked;
     local.notes.clone_from(&that.local.notes);
     local.held.clone_from(&that.local.held);
@@ -126,6 +127,7 @@ fn same_work(a: &Work, b: &Work) -> bool {
     a.local.words == b.local.words
         && (a.local.arena, a.local.top, a.local.poison)
             == (b.local.arena, b.local.top, b.local.poison)
+        && a.local.latest_window == b.local.latest_window
         && a.local.scratch == b.local.scratch
         && a.local.recent.maps == b.local.recent.maps
         && (a.local.untracked, &a.local.notes, &a.local.held)

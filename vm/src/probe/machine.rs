@@ -147,12 +147,13 @@ impl<M: Mode> Machine<M> {
             has_unsaved_version: _,
             gate,
             out,
-            errors: _,     // written after the last point of an input
-            trap: _,       // set once the machine has stopped; a second fault would be needed
-            statistics: _, // counts for people
-            heartbeat: _,  // the host's
-            damage: _,     // reports for people
-            story: _,      // likewise
+            explains_limits: _, // off under fault injection
+            errors: _,          // written after the last point of an input
+            trap: _,            // set once the machine has stopped; a second fault would be needed
+            statistics: _,      // counts for people
+            heartbeat: _,       // the host's
+            damage: _,          // reports for people
+            story: _,           // likewise
         } = &mut self.process;
         let (lanes, copies) = gate.parts_mut();
         stepped::visit_all(v, lanes, copies);

@@ -147,6 +147,7 @@ impl Visit for LocalMemory {
             notes,
             held,
             recent,
+            latest_window,
         } = self;
         calls.visit(v);
         let fixed = (*arena).min(words.len());
@@ -167,6 +168,7 @@ impl Visit for LocalMemory {
         v.scalar("arena.untracked", untracked);
         v.slice("arena.notes", notes);
         v.length("arena.notes.length", notes, 0);
+        v.scalar("window.latest", latest_window);
         v.slice("held", &mut held.words);
         v.length("held.length", &mut held.words, 0);
         v.scalar("held.before_attempt", &mut held.before_attempt);

@@ -2,17 +2,20 @@
 
 use crate::base::error::{ErrorCode, RuntimeError};
 use crate::codec::{frame, wire};
+use crate::gate::metered;
 use crate::lane::Lane;
 use crate::lane::inspect::render;
 use crate::memory::Single;
 use crate::memory::state::StateCopy;
 use crate::program::host_value::Value;
 use crate::program::instructions::{Instruction, Reg, Word};
-use crate::program::natives::{Native, NativeType};
+use crate::program::natives::{FIRST_EXTENSION, Native, NativeType};
 use crate::program::types::{Type, TypeId};
 use crate::program::{Debug, Program};
 use crate::seam::touch;
 use crate::values::{bytes, list};
+use pasc_extension::observer;
+use std::collections::BTreeMap;
 
 /// An error in the words of the source, and the source offsets of the failed instruction and of the calls that led to it.
 pub(crate) fn describe(
@@ -48,6 +51,43 @@ pub(crate) fn describe(
         in_probe: false,
     };
     (described, places)
+}
+
+/// If the lane has run out of instructions or temporary memory, a line of text that names the source line that has used most of them.
+/// The lane must be cleared afterwards.
+pub(super) fn costliest_line(code: ErrorCode, lane: &mut Lane, copy: &StateCopy) -> Option<String> {
+    let program = &lane.constants.program;
+    // An extension may remember its calls.
+    if ![ErrorCode::OutOfFuel, ErrorCode::ArenaFull].contains(&code)
+        || program
+            .native_calls()
+            .any(|(_, id)| id.0 >= FIRST_EXTENSION)
+    {
+        return None;
+    }
+    let own_place = |position| {
+        places(program, position, Vec::new())
+            .into_iter()
+            .find(|start| !program.debug.is_library_at(*start))
+    };
+    let starts: Vec<Option<u32>> = (0..program.code.len() as u32).map(own_place).collect();
+    let is_shown: Vec<bool> = starts.iter().map(Option::is_some).collect();
+    // Testing tools have already seen this handler's `debug` statements.
+    let (used, _) = observer::collect(|| metered::measure(lane, copy, code, &is_shown));
+    let debug = &lane.constants.program.debug;
+    let mut lines = BTreeMap::new();
+    for (start, used) in starts.into_iter().zip(used?) {
+        if let Some(start) = start.filter(|_| used > 0) {
+            let line = (debug.file_at(start), debug.line_and_column(start).0);
+            let (total, _) = lines.entry(line).or_insert((0u64, start));
+            *total = total.saturating_add(used);
+        }
+    }
+    let ((file, line), (_, start)) = lines.into_iter().max_by_key(|(_, (total, _))| *total)?;
+    let source = shortened(debug.line_at(start).trim().to_owned());
+    Some(format!(
+        "\n   = the line that used the most is {file}:{line}: {source}"
+    ))
 }
 
 /// The values that the failed instruction could not work with.

@@ -4,7 +4,7 @@
 //! lanes must agree in everything that they compare after a success, and each describes the error by itself. The host gets the first
 //! lane's description, and the checksum of the last lane's.
 
-use super::describe::describe;
+use super::describe::{costliest_line, describe};
 use super::{Failure, Mode, Process};
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
@@ -39,6 +39,11 @@ impl RuntimeError {
 
 #[doc(hidden)]
 impl<M: Mode> Process<M> {
+    /// From now on, the error for a limit names the line that has used most of it. To find that line, the handler runs again, slowly.
+    pub fn explain_limits(&mut self) {
+        self.explains_limits = [true; 2];
+    }
+
     /// If the last input has failed, its error as one lane describes it.
     pub fn last_error(&self, side: usize) -> Option<&Described> {
         let lanes = self.gate.parts().0;
@@ -99,9 +104,14 @@ impl<M: Mode> Process<M> {
     fn describe_error(&mut self, code: ErrorCode) -> Option<RuntimeError> {
         self.errors.clear();
         let (lanes, copies) = self.gate.parts_mut();
-        for (lane, copy) in lanes.iter_mut().zip(&*copies) {
-            let (error, offsets) = describe(black_box(code), lane, copy);
+        for ((lane, copy), explains) in lanes.iter_mut().zip(&*copies).zip(self.explains_limits) {
+            let (mut error, offsets) = describe(black_box(code), lane, copy);
             let is_own = lane.work.error_place.code == error.code as u8;
+            if is_own && explains {
+                error
+                    .source_line
+                    .extend(costliest_line(error.code, lane, copy));
+            }
             self.errors.push(Described {
                 stamp: is_own.then(|| lane.stamp()),
                 error,

@@ -174,6 +174,8 @@ pub struct Process<M: Mode> {
     pub(crate) trap: Option<TrapKind>,
     /// The last runtime error, as each lane describes it.
     pub(crate) errors: Vec<Described>,
+    /// Whether each lane names the line that has used most of a limit.
+    pub(crate) explains_limits: [bool; 2],
     pub(crate) statistics: Statistics,
     pub(crate) heartbeat: Option<Arc<AtomicU64>>,
     /// What was found since the host last asked.
@@ -262,6 +264,7 @@ impl<M: Mode> Process<M> {
             out: Emission::default(),
             trap: None,
             errors: Vec::new(),
+            explains_limits: [false; 2],
             statistics: Statistics::default(),
             heartbeat: options.heartbeat.clone(),
             damage: Vec::new(),

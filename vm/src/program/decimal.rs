@@ -11,9 +11,13 @@ use std::fmt;
 pub const PLACES: u32 = 18;
 const ONE: u128 = 10u128.pow(PLACES);
 
-/// A number of units of 10⁻¹⁸, whose size is below 10³⁶.
+/// A number whose fields are in range, and do not differ in sign.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Decimal(i128);
+pub struct Decimal {
+    whole: i64,
+    /// In units of 10⁻¹⁸.
+    fraction: i64,
+}
 
 /// The variants of `Rounding` in `std.decimal`, in their order.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -52,10 +56,17 @@ impl Precision {
         Some(Precision { places, rounding })
     }
 
-    /// Rounds a size of `units` and `rest / divisor` of another unit.
-    fn round(self, is_negative: bool, units: u128, rest: u128, divisor: u128) -> Option<Decimal> {
-        let step = 10u128.pow(PLACES - self.places);
-        let (steps, lost) = (units / step, units % step);
+    /// Rounds a size with these fields, and `rest / divisor` of another unit.
+    fn round(
+        self,
+        is_negative: bool,
+        [whole, fraction]: [u64; 2],
+        rest: u128,
+        divisor: u128,
+    ) -> Option<Decimal> {
+        let step = 10u64.pow(PLACES - self.places);
+        let (steps, lost) = (fraction / step, fraction % step);
+        let last_digits = if self.places == 0 { whole } else { steps };
         let against_half = if step == 1 {
             (2 * rest).cmp(&divisor)
         } else {
@@ -63,7 +74,7 @@ impl Precision {
         };
         let grows = match self.rounding {
             _ if lost == 0 && rest == 0 => false,
-            Rounding::HalfEven => against_half.then((steps % 2).cmp(&0)).is_gt(),
+            Rounding::HalfEven => against_half.then((last_digits % 2).cmp(&0)).is_gt(),
             Rounding::HalfUp => against_half != Ordering::Less,
             Rounding::HalfDown => against_half.is_gt(),
             Rounding::Up => true,
@@ -71,28 +82,55 @@ impl Precision {
             Rounding::Ceiling => !is_negative,
             Rounding::Floor => is_negative,
         };
-        let size = ((steps + u128::from(grows)) * step).cast_signed();
-        Decimal::from_units(if is_negative { -size } else { size })
+        let fraction = (steps + u64::from(grows)) * step;
+        let size = if u128::from(fraction) == ONE {
+            Decimal::from_fields(whole.cast_signed() + 1, 0)?
+        } else {
+            Decimal::from_fields(whole.cast_signed(), fraction.cast_signed())?
+        };
+        Some(if is_negative { -size } else { size })
     }
+}
+
+/// The quotient and the remainder. Dividing 128 bits is slow, and many operands need no division.
+fn divide(number: u128, divisor: u128) -> (u128, u128) {
+    let quotient = if number < divisor {
+        0
+    } else {
+        number / divisor
+    };
+    (quotient, number - quotient * divisor)
 }
 
 impl Decimal {
     fn from_units(units: i128) -> Option<Decimal> {
-        (units.unsigned_abs() < ONE * ONE).then_some(Decimal(units))
+        let whole = i64::try_from(units / ONE.cast_signed()).ok()?;
+        Decimal::from_fields(whole, (units % ONE.cast_signed()) as i64)
+    }
+
+    fn units(self) -> i128 {
+        i128::from(self.whole) * ONE.cast_signed() + i128::from(self.fraction)
+    }
+
+    fn is_negative(self) -> bool {
+        self.whole < 0 || self.fraction < 0
+    }
+
+    /// The fields without their sign.
+    fn sizes(self) -> [u128; 2] {
+        self.fields().map(|field| field.unsigned_abs().into())
     }
 
     /// The number with these fields, if they are in range and do not differ in sign.
     pub fn from_fields(whole: i64, fraction: i64) -> Option<Decimal> {
-        let is_valid =
-            u128::from(fraction.unsigned_abs()) < ONE && whole.signum() * fraction.signum() >= 0;
-        Decimal::from_units(i128::from(whole) * ONE.cast_signed() + i128::from(fraction))
-            .filter(|_| is_valid)
+        let number = Decimal { whole, fraction };
+        let is_in_range = number.sizes().iter().all(|size| *size < ONE);
+        (is_in_range && whole.signum() * fraction.signum() >= 0).then_some(number)
     }
 
     /// The fields `whole` and `fraction`.
     pub fn fields(self) -> [i64; 2] {
-        let whole = self.0 / ONE.cast_signed();
-        [whole as i64, (self.0 - whole * ONE.cast_signed()) as i64]
+        [self.whole, self.fraction]
     }
 
     /// The number in a record with valid fields.
@@ -113,7 +151,7 @@ impl Decimal {
         let digits = [whole, fraction].concat();
         let significant = digits.trim_end_matches('0');
         if significant.is_empty() {
-            return Some(Decimal(0));
+            return Decimal::from_fields(0, 0);
         }
         let zeros =
             i64::from(exponent.parse::<i32>().ok()?) + i64::from(PLACES) + whole.len() as i64
@@ -123,53 +161,49 @@ impl Decimal {
     }
 
     pub fn checked_add(self, other: Decimal) -> Option<Decimal> {
-        Decimal::from_units(self.0 + other.0)
+        Decimal::from_units(self.units() + other.units())
     }
 
     pub fn checked_mul(self, other: Decimal, precision: Precision) -> Option<Decimal> {
-        let split = |number: Decimal| {
-            number
-                .fields()
-                .map(|field| u128::from(field.unsigned_abs()))
-        };
-        let [whole, fraction] = split(self);
-        let [other_whole, other_fraction] = split(other);
+        let [whole, fraction] = self.sizes();
+        let [other_whole, other_fraction] = other.sizes();
         let high = Some(whole * other_whole).filter(|high| *high < ONE)?;
-        let low = fraction * other_fraction;
-        let carried = low / ONE;
-        let units = high * ONE + whole * other_fraction + fraction * other_whole + carried;
-        precision.round(
-            (self.0 < 0) != (other.0 < 0),
-            units,
-            low - carried * ONE,
-            ONE,
-        )
+        let (units, rest) = divide(fraction * other_fraction, ONE);
+        let (carried, units) = divide(whole * other_fraction + fraction * other_whole + units, ONE);
+        let fields = [(high + carried) as u64, units as u64];
+        precision.round(self.is_negative() != other.is_negative(), fields, rest, ONE)
     }
 
     pub fn checked_div(self, other: Decimal, precision: Precision) -> Option<Decimal> {
-        let divisor = other.0.unsigned_abs();
-        let mut units = self
-            .0
-            .unsigned_abs()
-            .checked_div(divisor)
-            .filter(|whole| *whole < ONE)?;
-        let mut rest = self.0.unsigned_abs() - units * divisor;
-        // Long division. The rest is below 10³⁶, so two more digits always fit.
+        let is_negative = self.is_negative() != other.is_negative();
+        if let [divisor @ (1..), 0] = other.sizes() {
+            let [whole, fraction] = self.sizes();
+            let (whole, rest) = divide(whole, divisor);
+            let (units, rest) = divide(rest * ONE + fraction, divisor);
+            return precision.round(is_negative, [whole as u64, units as u64], rest, divisor);
+        }
+        let divisor = Some(other.units().unsigned_abs()).filter(|divisor| *divisor != 0)?;
+        let (whole, mut rest) = divide(self.units().unsigned_abs(), divisor);
+        if whole >= ONE {
+            return None;
+        }
+        // Long division. The rest is below 10³⁶, so two more digits always fit. A digit takes less than 10/3 bits.
+        let mut units = 0;
         let mut missing = PLACES;
         while missing > 0 {
-            let digits = missing.min((u128::MAX / rest.max(1)).ilog10());
-            let scale = 10u128.pow(digits);
-            let quotient = rest * scale / divisor;
+            let digits = missing.min(rest.leading_zeros() * 3 / 10);
+            let scale = u128::from(10u64.pow(digits));
+            let quotient;
+            (quotient, rest) = divide(rest * scale, divisor);
             units = units * scale + quotient;
-            rest = rest * scale - quotient * divisor;
             missing -= digits;
         }
-        precision.round((self.0 < 0) != (other.0 < 0), units, rest, divisor)
+        precision.round(is_negative, [whole as u64, units as u64], rest, divisor)
     }
 
     /// The remainder, with the sign of `self`.
     pub fn checked_rem(self, other: Decimal) -> Option<Decimal> {
-        self.0.checked_rem(other.0).map(Decimal)
+        Decimal::from_units(self.units().checked_rem(other.units())?)
     }
 }
 
@@ -177,7 +211,10 @@ impl std::ops::Neg for Decimal {
     type Output = Decimal;
 
     fn neg(self) -> Decimal {
-        Decimal(-self.0)
+        Decimal {
+            whole: -self.whole,
+            fraction: -self.fraction,
+        }
     }
 }
 
@@ -185,7 +222,7 @@ impl std::ops::Neg for Decimal {
 impl fmt::Display for Decimal {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let [whole, fraction] = self.fields().map(i64::unsigned_abs);
-        let sign = if self.0 < 0 { "-" } else { "" };
+        let sign = if self.is_negative() { "-" } else { "" };
         let fraction = format!(".{fraction:018}");
         write!(
             f,

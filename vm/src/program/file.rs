@@ -13,7 +13,7 @@
 use super::marks::Marks;
 use super::natives::Native;
 use super::packing::Form;
-use super::{Program, released};
+use super::{Program, instructions, released};
 
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
@@ -99,6 +99,9 @@ fn needs_latest_version(program: &Program) -> bool {
     let mut parts = program.packings.iter().flat_map(|packing| &packing.parts);
     !marks.open.is_empty()
         || marks.quotes_decimals
+        || program.instructions().any(|(_, instruction)| {
+            instructions::released::Opcode::from_byte(instruction.opcode() as u8).is_none()
+        })
         || natives.any(Native::is_after_format_7)
         || parts.any(|part| matches!(part.form, Form::Int(number) if number.is_float()))
 }

@@ -119,6 +119,15 @@ macro_rules! instruction_table {
     ($callback:ident) => {
         $crate::program::instructions::released_rows! { $callback
             // New rows go here.
+            add_float = 0x24, AddFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left + right, as floats; fails if the result is NaN";
+            sub_float = 0x25, SubFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left - right, as floats; fails if the result is NaN";
+            mul_float = 0x26, MulFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left * right, as floats; fails if the result is NaN";
+            div_float = 0x27, DivFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left / right, as floats; fails if the result is NaN";
+            less_float = 0x28, LtFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left < right, as floats";
+            less_equal_float = 0x29, LeFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left <= right, as floats";
+            convert_int = 0x2a, ConvertInt, Straight, (dst: Reg @ A, src: Reg @ B), (Pure, Plain), "dst = the nearest float to the integer src";
+            list_borrow = 0x73, ListBorrow, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "appends value to the new list at place, without copying its strings and collections; once sealed, that list can only be read";
+            list_arrange = 0x74, ListArrange, Straight, (place: Reg @ A, ty: TypeId @ I), (Changes, Nothing), "sorts the list that list_borrow has filled at place; equal elements keep their order";
         }
     };
 }

@@ -3,7 +3,7 @@
 //! A row gives the function's number, its types and the name of its code in `values/native`. Built programs contain
 //! the numbers, so a number never changes. [`Native`] grows with the table, so it is hidden; [`released`] has the public one.
 //!
-//! A native function changes no value, and a string that it returns is new. The compiler and the verifier rely on that,
+//! A native function changes no value, and a string that it returns never changes. The compiler and the verifier rely on that,
 //! by the row of the `native` instruction.
 
 /// What a native function takes or gives.
@@ -62,6 +62,14 @@ macro_rules! native_table {
             177 DecimalMul(Bytes, Int, Int) -> Bytes = decimal::decimal_mul, "the fields of the product of an operand and a decimal, in 16 little-endian bytes; empty if there is no result";
             178 DecimalDiv(Bytes, Int, Int) -> Bytes = decimal::decimal_div, "like `decimal_mul`, but for the quotient";
             179 DecimalRem(Bytes, Int, Int) -> Bytes = decimal::decimal_rem, "like `decimal_mul`, but for the remainder";
+            180 DecimalParse(Text) -> Bytes = decimal::decimal_parse, "like `decimal_mul`, but for the number in a text";
+            181 DecimalToText(Int, Int, Int) -> Text = decimal::decimal_to_text, "the decimal with these fields, with at least this many places; empty if any of them is invalid";
+            192 ShareBytes(Bytes, Int, Int) -> Bytes = slices::share_bytes, "like `slice_bytes`, but a long result shares its bytes with the argument";
+            193 ShareText(Text, Int, Int) -> Text = slices::share_text, "like `slice_text`, but a long result shares its bytes with the argument";
+            194 ShareTrimmed(Text) -> Text = slices::share_trimmed, "like `trim`, but a long result shares its bytes with the argument";
+            195 FindFromEnd(Str, Str) -> Int = string::find_from_end, "like `find_last`, but costs only the bytes from that index on";
+            196 Repeat(Str, Int) -> Str = string::repeat, "the string this many times; empty unless the number is positive";
+            197 ShareAsBytes(Str) -> Bytes = slices::share_as_bytes, "like `to_bytes`, but repeated calls share one copy of a long string of the state";
         }
     };
 }
@@ -91,12 +99,12 @@ macro_rules! released_rows {
             17 ByteAt(Bytes, Int) -> Int = number::byte_at, "the byte at an index";
             18 Fail(Int) -> Int = failure::fail, "always fails, for an `assert` that does not hold";
 
-            32 SliceBytes(Bytes, Int, Int) -> Bytes = string::slice_bytes, "the bytes from the first index up to, but not including, the second";
-            33 SliceText(Text, Int, Int) -> Text = string::slice_text, "the text from the first byte index up to, but not including, the second";
+            32 SliceBytes(Bytes, Int, Int) -> Bytes = slices::slice_bytes, "the bytes from the first index up to, but not including, the second";
+            33 SliceText(Text, Int, Int) -> Text = slices::slice_text, "the text from the first byte index up to, but not including, the second";
             34 StartsWith(Str, Str, Int) -> Bool = string::starts_with, "whether the first string contains the second at the given index";
             35 EndsWith(Str, Str) -> Bool = string::ends_with, "whether the first string ends with the second";
             36 Find(Str, Str, Int) -> Int = string::find, "the first index, at or after the given one, where the first string contains the second, or -1";
-            37 Trim(Text) -> Text = string::trim, "the text without leading and trailing white space";
+            37 Trim(Text) -> Text = slices::trim, "the text without leading and trailing white space";
             38 ToUpper(Str) -> Str = string::to_upper, "the string with its ASCII letters in upper case";
             39 ToLower(Str) -> Str = string::to_lower, "the string with its ASCII letters in lower case";
             40 IsText(Bytes) -> Bool = string::is_text, "whether the bytes are valid UTF-8";

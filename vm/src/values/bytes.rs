@@ -4,8 +4,11 @@
 //! bit up, then the bytes in little-endian words, zeros behind the last byte. A reference is the
 //! block's address; 0 refers to the empty string. Blocks of the arena and the fixed area never
 //! change once they are shared (see `growing.rs`); a block of the state has one owner and is reused in place.
+//! A long slice has no bytes of its own (see `windows.rs`).
 
 use super::growing;
+use super::halves::{high, low};
+use super::windows::{self, WINDOW};
 use crate::base::barrier::opaque;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::{GROUP, append_many, copy_bytes};
@@ -57,19 +60,65 @@ pub(super) fn words_of(length: u64) -> u64 {
     length.wrapping_add(7) / 8
 }
 
-/// The length in bytes.
+/// The header of a string; 0 for the empty one.
 #[inline(always)]
-pub(crate) fn len(memory: &Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
+pub(super) fn header_of(memory: &Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
     if reference == 0 {
         Ok(0)
     } else {
-        Ok(memory.read(reference)? & 0xffff_ffff)
+        memory.read(reference)
+    }
+}
+
+/// The length in bytes.
+#[inline(always)]
+pub(crate) fn len(memory: &Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
+    header_of(memory, reference).map(low)
+}
+
+/// A string that is read eight bytes at a time.
+#[derive(Clone, Copy)]
+pub(super) struct WordReader {
+    reference: u64,
+    header: u64,
+}
+
+impl WordReader {
+    #[inline(always)]
+    pub(super) fn new(memory: &Memory<impl Role>, reference: u64) -> Result<WordReader, Stop> {
+        let header = header_of(memory, reference)?;
+        Ok(WordReader { reference, header })
+    }
+
+    /// The length in bytes.
+    #[inline(always)]
+    pub(super) fn len(self) -> u64 {
+        low(self.header)
+    }
+
+    /// Whether its words follow its header in the lane's own memory.
+    #[inline(always)]
+    pub(super) fn is_lane_block(self) -> bool {
+        self.reference & LANE != 0 && self.header & WINDOW == 0
+    }
+
+    /// The bytes from `8 * index` on, with zeros behind the last one.
+    #[inline(always)]
+    pub(super) fn word(self, memory: &Memory<impl Role>, index: u64) -> Result<u64, Stop> {
+        if self.header & WINDOW == 0 {
+            memory.read(at(self.reference, 1 + index))
+        } else {
+            windows::word(memory, self.reference, index)
+        }
     }
 }
 
 /// The byte at an index that is in range.
+#[inline]
 pub(crate) fn byte(memory: &Memory<impl Role>, reference: u64, index: u64) -> Result<u64, Stop> {
-    let word = memory.read(at(reference, 1 + index / 8))?;
+    let (block, start) = windows::locate(memory, reference)?;
+    let index = at(start, index);
+    let word = memory.read(at(block, 1 + index / 8))?;
     Ok(word >> (8 * (index % 8)) & 0xff)
 }
 
@@ -101,6 +150,9 @@ pub(crate) fn read_known(
     out: &mut Vec<u8>,
 ) -> Result<(), Stop> {
     memory.charge(words_of(length))?;
+    if length >= windows::SHORTEST_BYTES && memory.read(reference)? & WINDOW != 0 {
+        return read_window(memory, reference, length, out);
+    }
     if reference & LANE == 0 {
         return read_from_state(memory, reference, length, out);
     }
@@ -151,6 +203,22 @@ fn last_word(bytes: &[u8]) -> u64 {
 }
 
 #[inline(never)]
+fn read_window(
+    memory: &Memory<impl Role>,
+    window: u64,
+    length: u64,
+    out: &mut Vec<u8>,
+) -> Result<(), Stop> {
+    let (block, start) = windows::locate(memory, window)?;
+    let words = memory.lane_block(at(block, 1 + start / 8), words_of(start % 8 + length))?;
+    let (first, rest) = words.split_first().ok_or(Trap::Address)?;
+    let head = &first.to_le_bytes()[start as usize % 8..];
+    out.extend_from_slice(head);
+    append_words(rest, length as usize - head.len(), out);
+    Ok(())
+}
+
+#[inline(never)]
 fn read_from_state(
     memory: &Memory<impl Role>,
     reference: u64,
@@ -175,7 +243,7 @@ fn read_from_state(
     Ok(())
 }
 
-/// The words and the length in bytes of a string of the lane's own memory.
+/// The words and the length in bytes of an ordinary block of the lane's own memory.
 #[inline(always)]
 #[cfg_attr(not(pasc_probe), expect(unused_mut, reason = "a fault can change it"))]
 pub(super) fn lane_string<'m, R: Role>(
@@ -238,9 +306,13 @@ pub(crate) fn own(memory: &mut Memory<impl Role>, reference: u64) -> Result<u64,
 
 #[inline(never)]
 fn copy_to_arena(memory: &mut Memory<impl Role>, reference: u64) -> Result<u64, Stop> {
-    let length = len(memory, reference)?;
+    let first = header_of(memory, reference)?;
+    let length = low(first);
     if length == 0 {
         return Ok(0);
+    }
+    if first & WINDOW != 0 {
+        return windows::slice(memory, reference, 0, length);
     }
     let (copy, _) = memory.take_arena(1 + words_of(length))?;
     copy_block(memory, reference, copy, length, words_of(length))?;
@@ -261,6 +333,12 @@ fn copy_block(
     memory.copy_words(at(from, 1), at(to, 1), words_of(length))
 }
 
+/// Whether a block of the state with this capacity in words is reused for this many bytes.
+#[inline(always)]
+pub(super) fn fits(length: u64, capacity: u64) -> bool {
+    (words_of(length)..=4 * words_of(length) + SPARE_WORDS).contains(&capacity)
+}
+
 /// Makes the word at `place` refer to the same bytes as `value`. In the state that is the
 /// place's own block, in place unless it is too small or far too large.
 pub(crate) fn assign(memory: &mut Memory<impl Role>, place: u64, value: u64) -> Result<(), Stop> {
@@ -272,10 +350,15 @@ pub(crate) fn assign(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
     if old == value && old != 0 {
         return Ok(()); // assigned to itself
     }
-    let length = len(memory, value)?;
-    let capacity = if old == 0 { 0 } else { memory.read(old)? >> 32 };
-    let fitting = words_of(length)..=4 * words_of(length) + SPARE_WORDS;
-    if old != 0 && fitting.contains(&capacity) {
+    memory.work.local.recent.forget_copy(old);
+    let old_header = header_of(memory, old)?;
+    let new_header = header_of(memory, value)?;
+    if (old_header | new_header) & WINDOW != 0 {
+        return windows::assign(memory, place, value);
+    }
+    let length = low(new_header);
+    let capacity = high(old_header);
+    if old != 0 && fits(length, capacity) {
         return copy_block(memory, value, old, length, capacity);
     }
     free(memory, place)?;
@@ -291,8 +374,12 @@ pub(crate) fn assign(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
 pub(crate) fn free(memory: &mut Memory<impl Role>, place: u64) -> Result<(), Stop> {
     let old = memory.read(place)?;
     if old != 0 {
-        let capacity = memory.read(old)? >> 32;
-        heap::free(memory, old, 1 + capacity)?;
+        memory.work.local.recent.forget_copy(old);
+        let first = memory.read(old)?;
+        if first & WINDOW != 0 && old & LANE == 0 {
+            windows::unlink(memory, old)?;
+        }
+        heap::free(memory, old, 1 + high(first & !WINDOW))?;
         memory.write(place, 0)?;
     }
     Ok(())
@@ -304,16 +391,17 @@ pub(crate) fn compare(
     left: u64,
     right: u64,
 ) -> Result<Ordering, Stop> {
-    let (left_length, right_length) = (len(memory, left)?, len(memory, right)?);
+    let left = WordReader::new(memory, left)?;
+    let right = WordReader::new(memory, right)?;
     // There are zeros behind the last byte, so a prefix is never greater, and the lengths decide a tie.
-    for word in 1..1 + words_of(left_length.min(right_length)) {
+    for index in 0..words_of(left.len().min(right.len())) {
         memory.charge(1)?;
-        let (a, b) = (memory.read(at(left, word))?, memory.read(at(right, word))?);
+        let (a, b) = (left.word(memory, index)?, right.word(memory, index)?);
         if a != b {
             return Ok(a.swap_bytes().cmp(&b.swap_bytes()));
         }
     }
-    Ok(left_length.cmp(&right_length))
+    Ok(left.len().cmp(&right.len()))
 }
 
 /// Whether two strings are equal.
@@ -329,13 +417,14 @@ pub(crate) fn equal_inline(
     left: u64,
     right: u64,
 ) -> Result<bool, Stop> {
-    let length = len(memory, left)?;
-    if length != len(memory, right)? {
+    let left = WordReader::new(memory, left)?;
+    let right = WordReader::new(memory, right)?;
+    if left.len() != right.len() {
         return Ok(false);
     }
-    memory.charge(words_of(length))?;
-    for word in 1..1 + words_of(length) {
-        if memory.read(at(left, word))? != memory.read(at(right, word))? {
+    memory.charge(words_of(left.len()))?;
+    for index in 0..words_of(left.len()) {
+        if left.word(memory, index)? != right.word(memory, index)? {
             return Ok(false);
         }
     }
@@ -352,7 +441,9 @@ pub(crate) fn slice(
     if to == from {
         return Ok(0);
     }
-    let (source, count) = (at(reference, 1 + from / 8), to.div_ceil(8) - from / 8);
+    let (block, start) = windows::locate(memory, reference)?;
+    let (from, to) = (start + from, start + to);
+    let (source, count) = (at(block, 1 + from / 8), to.div_ceil(8) - from / 8);
     memory.charge(count)?;
     if source & LANE != 0 {
         return joined(memory, [(source, from % 8, to - from)]);
@@ -430,12 +521,16 @@ pub(crate) fn concat(memory: &mut Memory<impl Role>, left: u64, right: u64) -> R
         return own(memory, left);
     }
     let (left, right) = (own(memory, left)?, own(memory, right)?);
+    if left_length >= windows::SHORTEST_BYTES && memory.read(left)? & WINDOW != 0 {
+        return windows::extend(memory, left, right);
+    }
     memory.charge(words_of(left_length) + words_of(right_length))?;
+    let (right, right_start) = windows::locate(memory, right)?;
     joined(
         memory,
         [
             (at(left, 1), 0, left_length),
-            (at(right, 1), 0, right_length),
+            (at(right, 1), right_start, right_length),
         ],
     )
 }
@@ -454,8 +549,9 @@ pub(crate) fn enclosed(
     }
     memory.charge(words_of(length))?;
     let (made, _) = memory.take_arena(1 + words_of(length))?;
-    // A string of the state passes through the arena, where it is needed only until the end of this function.
+    // A window or a string of the state passes through the arena, where it is needed only until the end of this function.
     let top = memory.work.local.top;
+    let inner = windows::flatten(memory, inner)?;
     let inner = if inner & LANE == 0 {
         copy_to_arena(memory, inner)?
     } else {
@@ -501,12 +597,12 @@ pub(crate) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
         return growing::append(memory, place, value);
     }
     let old = memory.read(place)?;
-    if old == 0 {
+    let first = header_of(memory, old)?;
+    if old == 0 || first & WINDOW != 0 {
         let joined = concat(memory, old, value)?;
         return assign(memory, place, joined);
     }
-    let first = memory.read(old)?;
-    let (length, capacity) = (first & 0xffff_ffff, first >> 32);
+    let (length, capacity) = (low(first), high(first));
     let total = length + len(memory, value)?;
     if total > MAX_BYTES {
         return Err(Stop::error(ErrorCode::StateFull));
@@ -514,6 +610,7 @@ pub(crate) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
     // The bytes of the last word come along, so that what is written are whole words.
     let rest = slice(memory, old, length - length % 8, length)?;
     let added = concat(memory, rest, value)?;
+    let added = windows::flatten(memory, added)?;
     let (mut block, mut room) = (old, capacity);
     if words_of(total) > capacity {
         // Twice the room, so that a byte moves twice at most on average, however long the string gets.
@@ -521,6 +618,7 @@ pub(crate) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
         let (larger, size) = heap::alloc(memory, place, 1 + least)?;
         memory.charge(length / 8)?;
         memory.copy_words(at(old, 1), at(larger, 1), length / 8)?;
+        memory.work.local.recent.forget_copy(old);
         heap::free(memory, old, 1 + capacity)?;
         memory.write(place, larger)?;
         (block, room) = (larger, size - 1);

@@ -4,6 +4,7 @@
 //! to the one place that appended to it. It loses the mark when it is first shared, and the next append starts a new block.
 
 use super::bytes::{concat, len, own};
+use super::windows::{self, WINDOW};
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::memory::{LANE, Memory, Role, at};
@@ -59,7 +60,9 @@ pub(super) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
         // Most strings are appended to only once, so this block has no spare room.
         let joined = concat(memory, block, value)?;
         let first = memory.read(joined)?;
-        memory.write(joined, first | GROWING)?;
+        if first & WINDOW == 0 {
+            memory.write(joined, first | GROWING)?;
+        }
         return memory.write(place, joined);
     }
     let total = length + added;
@@ -75,11 +78,13 @@ pub(super) fn append(memory: &mut Memory<impl Role>, place: u64, value: u64) -> 
         block = larger;
     }
     memory.write(block, header(total, capacity) | GROWING)?;
-    write_bytes(memory, block, length, value, added)
+    windows::with_flat(memory, value, |memory, flat| {
+        write_bytes(memory, block, length, flat, added)
+    })
 }
 
 /// Writes the `count` bytes of `source` behind the first `length` bytes of a block. Both lie in the lane's memory.
-fn write_bytes(
+pub(super) fn write_bytes(
     memory: &mut Memory<impl Role>,
     block: u64,
     length: u64,

@@ -18,6 +18,7 @@ pub(crate) mod random;
 #[cfg(pasc_threaded)]
 pub(crate) mod short;
 pub(crate) mod sort;
+pub(crate) mod windows;
 
 use crate::base::error::Stop;
 use crate::base::trap::Trap;

@@ -150,3 +150,54 @@ fn searches_cases_and_equality() {
     }
     assert!(applied.iter().all(|count| *count > 100), "{applied:?}");
 }
+
+#[test]
+fn joins_later_searches_and_slices_of_text() {
+    let mut applied = [0; 4];
+    for length in (0..20).chain([63, 64, 65, 73, 128, 129]) {
+        let whole = text(length);
+        for index in 0..=length + 1 {
+            applied[0] += compare(
+                [&whole, &text(index)],
+                |memory, [a, b]| short::concat(memory, a, b),
+                |memory, [a, b]| {
+                    bytes::concat(memory, a, b).inspect(|joined| memory.tally(*joined))
+                },
+            );
+            let from = index as u64;
+            for part in [&whole[length.saturating_sub(1)..], b"m", b"\x01"] {
+                applied[1] += compare(
+                    [&whole, part],
+                    |memory, [a, b]| quick::find(memory, a, b, from),
+                    |memory, [a, b]| native::run(memory, Native::Find as u32, [a, b, from]),
+                );
+            }
+            let general = |native: Native| {
+                move |memory: &mut Memory<Paired>, [a, _]: [u64; 2]| {
+                    native::run(memory, native as u32, [a, from, from + 8])
+                }
+            };
+            applied[2] += compare(
+                [&whole, b""],
+                |memory, [a, _]| quick::slice_text(memory, a, from, from + 8),
+                general(Native::ShareText),
+            );
+            applied[3] += compare(
+                [&whole, b""],
+                |memory, [a, _]| quick::whole_word(memory, a, from, from + 8),
+                general(Native::UnpackSignedLittle),
+            );
+        }
+    }
+    assert!(applied.iter().all(|count| *count > 100), "{applied:?}");
+}
+
+#[test]
+fn operands_of_decimals() {
+    let applied = compare(
+        [b"", b""],
+        |memory, _| quick::decimal_operand(memory, [1, 2, 3]),
+        |memory, _| native::run(memory, Native::DecimalOperand as u32, [1, 2, 3]),
+    );
+    assert!(applied > 0);
+}

@@ -152,7 +152,7 @@ fn the_generator_uses_every_construct_and_method() {
     let (mut texts, mut words) = (String::new(), BTreeSet::new());
     let cases = (0..1000).map(|seed| generate(seed, false));
     for (number, text) in cases.flat_map(|case| [case.main, case.lib]).enumerate() {
-        if number < 60 {
+        if number < 600 {
             let tree = format!(
                 "{:?}",
                 pasc_lang::tree::parse(&SourceFile::new("", &text)).program
@@ -223,10 +223,11 @@ fn formatting_a_generated_program_changes_neither_it_nor_its_code() {
             lib: pasc_lang::format(&SourceFile::new("", &case.lib)).unwrap(),
             inputs: Vec::new(),
         };
+        // This leaves out `debug`, whose code has the number of its line.
         let code = |case: &Case| {
-            pasc_lang::compile_once(&case.source(), true)
+            pasc_lang::compile(&case.source())
                 .ok()
-                .map(|it| it.code)
+                .map(|it| it.program.code)
         };
         let case = case_of(seed);
         let once = format(&case);

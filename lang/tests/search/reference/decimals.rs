@@ -140,9 +140,40 @@ pub(super) fn method(base: &Value, name: &str, arguments: &[Value]) -> Result {
     }
 }
 
-/// The native functions behind `decimal.mul` and `decimal.div`. Here, the left operand is a list.
+/// What `decimal.parse` accepts: a sign, and 1 to 18 digits on each side of the point, if there is one.
+fn parse_strictly(text: &str) -> Option<Value> {
+    let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
+    let are_digits =
+        |part: &str| (1..=18).contains(&part.len()) && part.bytes().all(|it| it.is_ascii_digit());
+    unsigned
+        .splitn(2, '.')
+        .all(are_digits)
+        .then(|| parse(text).ok())?
+}
+
+/// With at least `places` digits after the point.
+fn padded(whole: i64, fraction: i64, places: i64) -> Result<String> {
+    let number = of_units(of_fields(whole, fraction)?)?;
+    if !(0..=18).contains(&places) {
+        return Err(Assertion.into());
+    }
+    let needed = to_text(&number, None)?
+        .split_once('.')
+        .map_or(0, |(_, after)| after.len());
+    to_text(&number, Some(places.max(needed as i64)))
+}
+
+/// The native functions of `std.decimal`, which fail with an empty result. Here, the left operand is a list.
 pub(super) fn native(name: &str, arguments: &[Value]) -> Value {
     let operator = match name {
+        "parse" => {
+            let number = parse_strictly(str::from_utf8(arguments[0].bytes()).unwrap());
+            return Value::Bytes(number.map_or(Vec::new(), |it| it.encode()).into());
+        }
+        "to_text" => {
+            let text = padded(arguments[0].int(), arguments[1].int(), arguments[2].int());
+            return Value::Text(text.unwrap_or_default().into());
+        }
         "operand" => return Value::list(arguments.to_vec()),
         "mul" => Mul,
         "div" => Div,

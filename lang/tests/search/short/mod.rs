@@ -8,6 +8,7 @@ mod empty;
 mod operands;
 mod replaced;
 mod settings;
+mod shared;
 mod unreached;
 
 use pasc_lang::SourceFile;

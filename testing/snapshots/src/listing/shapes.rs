@@ -172,7 +172,7 @@ impl Inference<'_> {
                 let (key, value) = self.entries(ty);
                 vec![Some(ty), key, value]
             }
-            I::ListPush { ty, .. } => vec![Some(ty), self.element(ty)],
+            I::ListPush { ty, .. } | I::ListBorrow { ty, .. } => vec![Some(ty), self.element(ty)],
             I::ListInsert { ty, .. } => vec![Some(ty), None, self.element(ty)],
             I::Pack { packing, .. } => vec![
                 program
@@ -260,7 +260,8 @@ impl Inference<'_> {
                     candidates.find(|ty| self.program.types.width(*ty).max(1) == size.0)?,
                 )
             }
-            I::Own { ty, .. } | I::Seal { ty, .. } | I::Detach { ty, .. } => self.value(ty),
+            I::Seal { ty, .. } => Shape::Address(ty),
+            I::Own { ty, .. } | I::Detach { ty, .. } => self.value(ty),
             I::Hold { ty, .. } => Shape::Address(ty),
             I::MapFind { ty, .. } | I::MapAt { ty, .. } => Shape::Address(self.entries(ty).1?),
             I::MapEntry { ty, .. } | I::MapNth { ty, .. } | I::MapSample { ty, .. } => {

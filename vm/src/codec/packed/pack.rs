@@ -10,6 +10,7 @@ use crate::program::packing::{Form, Length, Number, Packing, PackingId, Part};
 use crate::seam::touch;
 use crate::values::bytes;
 use crate::values::list::{self, ListType};
+use crate::values::windows;
 
 /// The value has no form in its packing.
 const UNFIT: Stop = Stop::error(ErrorCode::DoesNotFit);
@@ -241,6 +242,7 @@ fn pack_string(
     let words = bytes.div_ceil(8);
     memory.charge(words)?;
     if bytes > 0 {
+        let string = windows::flatten(memory, string)?;
         let string = at(bytes::own(memory, string)?, 1);
         if length == Length::Terminated && has_zero(memory.lane_block(string, words)?, bytes) {
             return Err(UNFIT);

@@ -8,6 +8,7 @@ use crate::program::Program;
 use crate::program::packing::{Form, Length, Number, Packing, PackingId, Part};
 use crate::values::bytes;
 use crate::values::list::{self, ListType};
+use crate::values::windows;
 
 /// The bytes hold no such value. Nothing but [`unpack`] ever sees it.
 const BAD: Stop = Stop::refused(Refusal::Body);
@@ -48,8 +49,12 @@ pub(crate) fn unpack(
     let width = u64::from(program.types.width(packing.ty));
     let result = memory.alloc_arena(width + 2)?;
     let after = at(result, 1 + width);
-    let next = from;
-    let mut reader = Reader { source, next, end };
+    let (source, start) = windows::locate(memory, source)?;
+    let mut reader = Reader {
+        source,
+        next: at(start, from),
+        end: start + end,
+    };
     let unpacked = match from <= end {
         true => unpack_parts(memory, program, id, packing, at(result, 1), &mut reader),
         false => Err(BAD),
@@ -57,7 +62,7 @@ pub(crate) fn unpack(
     match unpacked {
         Ok(()) => {
             memory.write(result, 1)?;
-            memory.write(after, reader.next)?;
+            memory.write(after, reader.next - start)?;
         }
         // The words of what is not there are 0.
         Err(BAD) => {

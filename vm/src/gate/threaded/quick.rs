@@ -4,12 +4,13 @@
 //! is tried next. The last case that is listed for an instruction is tried first.
 
 pub(super) use super::operands::Quick;
-use super::operands::{A, B, C, D};
+use super::operands::{A, B, C, D, rounded};
 use crate::memory::state::TOP;
 use crate::memory::{LANE, Role, at};
+use crate::program::float::order_key;
 use crate::values::list::quick as list;
 use crate::values::native::quick as native;
-use crate::values::short;
+use crate::values::{map, short};
 
 /// Defines a function for each case, and `case_table`, which passes their names to a dispatcher.
 macro_rules! cases {
@@ -60,8 +61,15 @@ cases! { |x|
         negate else general::negate => x.int(B).checked_neg()?.cast_unsigned();
         add_immediate else general::add_immediate => x.int(B).checked_add(x.immediate())?.cast_unsigned();
         mul_immediate else general::mul_immediate => x.int(B).checked_mul(x.immediate())?.cast_unsigned();
-        div_immediate else general::div_immediate => x.int(B).checked_div(x.positive()?)?.cast_unsigned();
-        rem_immediate else general::rem_immediate => x.int(B).checked_rem(x.positive()?)?.cast_unsigned();
+        div_immediate else general::div_immediate => x.quotient()?.cast_unsigned();
+        rem_immediate else general::rem_immediate => x.remainder()?.cast_unsigned();
+        add_float else general::add_float => rounded(x.float(B) + x.float(C))?;
+        sub_float else general::sub_float => rounded(x.float(B) - x.float(C))?;
+        mul_float else general::mul_float => rounded(x.float(B) * x.float(C))?;
+        div_float else general::div_float => rounded(x.float(B) / x.float(C))?;
+        convert_int else general::convert_int => rounded(x.int(B) as f64)?;
+        less_float else general::less_float => u64::from(order_key(x.get(B)) < order_key(x.get(C)));
+        less_equal_float else general::less_equal_float => u64::from(order_key(x.get(B)) <= order_key(x.get(C)));
         equal_word else general::equal_word => u64::from(x.get(B) == x.get(C));
         unequal_word else general::unequal_word => u64::from(x.get(B) != x.get(C));
         less_int else general::less_int => u64::from(x.int(B) < x.int(C));
@@ -81,7 +89,8 @@ cases! { |x|
         list_len else common::list_len_written => x.length()?;
         map_len_written else general::map_len => x.written_length()?;
         map_len else common::map_len_written => x.length()?;
-        byte_of_state else general::byte_at => short::byte(#[inline(always)] |address| x.memory.peek_state(address), x.get(B), x.get(C))?;
+        byte_of_window else general::byte_at => short::window_byte(x.memory, x.get(B), x.get(C))?;
+        byte_of_state else common::byte_of_window => short::byte(#[inline(always)] |address| x.memory.peek_state(address), x.get(B), x.get(C))?;
         byte_at else common::byte_of_state => short::byte(#[inline(always)] |index| x.memory.peek_index(index), x.get(B) ^ LANE, x.get(C))?;
         list_at_state else general::list_at => list::state_element(x.memory, x.get(B), x.get(C), x.stride())?;
         list_at else common::list_at_state => LANE | list::lane_element(x.memory, x.get(B), x.get(C), || x.stride())?;
@@ -92,6 +101,8 @@ cases! { |x|
         equal_value else general::equal_value => short::equal(x.memory, x.string(B)?, x.get(C))?.into();
         own else general::own => short::own(x.memory, x.string(B)?)?;
         map_find else general::map_find => if x.get(B) == 0 { x.map_type().map(|_| 0)? } else { x.recent_value()? };
+        concat else general::concat => short::concat(x.memory, x.get(B), x.get(C))?;
+        map_next else general::map_next => map::quick::next_entry(x.memory, x.get(B))?;
         map_at else general::map_at => x.recent_value()?;
     }
     straight pass -> () {
@@ -137,9 +148,17 @@ cases! { |x|
     counted_end = CountedEnd => native::counted_end(x.memory, x.get(B), x.get(C), x.get(D))?;
     counted_at = CountedAt => native::counted_at(x.memory, x.get(B), x.get(C))?;
     slice_bytes = SliceBytes => native::slice_bytes(x.memory, x.get(B), x.get(C), x.get(D))?;
+    share_bytes = ShareBytes => native::slice_bytes(x.memory, x.get(B), x.get(C), x.get(D))?;
+    share_text = ShareText => native::slice_text(x.memory, x.get(B), x.get(C), x.get(D))?;
     find = Find => native::find(x.memory, x.get(B), x.get(C), x.get(D))?;
     to_upper = ToUpper => native::to_upper(x.memory, x.get(B))?;
     to_bytes = ToBytes => short::own(x.memory, x.get(B))?;
+    share_as_bytes = ShareAsBytes => short::own(x.memory, x.get(B))?;
+    float_negate = FloatNegate => rounded(-x.float(B))?;
+    float_abs = FloatAbs => rounded(x.float(B).abs())?;
+    float_sqrt = FloatSqrt => rounded(x.float(B).sqrt())?;
+    decimal_operand = DecimalOperand => native::decimal_operand(x.memory, [x.get(B), x.get(C), x.get(D)])?;
+    unpack_signed_little = UnpackSignedLittle => native::whole_word(x.memory, x.get(B), x.get(C), x.get(D))?;
     remaining = Remaining => if x.get(B) == 0 { x.memory.work.fuel.left().min(i64::MAX as u64) } else { return None };
     state_bytes = StateBytes => if x.get(B) == 1 { x.memory.peek_state(TOP)?.wrapping_mul(8) } else { return None };
 }

@@ -8,6 +8,7 @@ use crate::memory::Role;
 use crate::memory::call_stack::NO_CALL;
 use crate::program::instructions::{Reg, Word};
 use crate::seam::touch;
+use crate::values::windows;
 
 /// The target of the jump if it is taken, else the next block.
 fn branch(word: Word, taken: bool, after: u32) -> Result<Next, Stop> {
@@ -190,6 +191,7 @@ impl<R: Role> Step<'_, '_, R> {
 
     pub(crate) fn halt(mut self, _: Word, _: u32) -> Result<Next, Stop> {
         self.free_held()?;
+        windows::close_all(self.context.memory)?;
         self.end_region()?;
         Ok(Next::Halt)
     }

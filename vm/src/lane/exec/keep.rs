@@ -11,6 +11,7 @@ use crate::memory::{Memory, Role};
 use crate::program::Program;
 use crate::program::instructions::{Instruction, Kind, Reg, Word};
 use crate::program::types::{TypeId, TypeTable};
+use crate::values::windows;
 
 /// An attempt that has allocated less keeps its memory.
 const WORTHWHILE_WORDS: usize = 64 << 10;
@@ -47,7 +48,9 @@ fn free_all_but_result(step: &mut Step<impl Role>) -> Result<(), Stop> {
     else {
         return Ok(());
     };
-    let (value, fuel) = (step.get(register), work.fuel.left());
+    windows::close_all(step.context.memory)?;
+    let value = step.get(register);
+    let fuel = step.context.memory.work.fuel.left();
     let moved = move_down(step.context.memory, types, ty, value);
     step.context.memory.work.refuel(fuel);
     step.set(register, moved?)

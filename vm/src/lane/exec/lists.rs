@@ -52,6 +52,12 @@ impl<R: Role> Step<'_, '_, R> {
         list::push(self.context.memory, ty, place, value)
     }
 
+    pub(crate) fn list_borrow(self, word: Word) -> Result<(), Stop> {
+        let ty = ListType::of(self.types(), type_of(word))?;
+        let (place, value) = (self.get(word.a()), self.get(word.b()));
+        list::borrow(self.context.memory, ty, place, value)
+    }
+
     #[inline(never)]
     pub(crate) fn list_extend(self, word: Word) -> Result<(), Stop> {
         let ty = ListType::of(self.types(), type_of(word))?;

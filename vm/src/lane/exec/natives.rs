@@ -27,6 +27,11 @@ impl<R: Role> Step<'_, '_, R> {
         sort(self, word)
     }
 
+    pub(crate) fn list_arrange(self, word: Word) -> Result<(), Stop> {
+        clear_direction();
+        arrange(self, word)
+    }
+
     pub(crate) fn encode_value(self, word: Word) -> Result<(), Stop> {
         clear_direction();
         encode(self, word)
@@ -67,8 +72,18 @@ fn slice(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
 fn sort(mut step: Step<impl Role>, word: Word) -> Result<(), Stop> {
     let ty = ListType::of(step.types(), type_of(word))?;
     let list = step.get(word.b());
-    let result = list::sorted(step.context.memory, ty, list)?;
+    let result = list::sorted(step.context.memory, ty, list, list::push)?;
     step.set(word.a(), result)
+}
+
+#[inline(never)]
+fn arrange(step: Step<impl Role>, word: Word) -> Result<(), Stop> {
+    let ty = ListType::of(step.types(), type_of(word))?;
+    let place = step.get(word.a());
+    let memory = &mut *step.context.memory;
+    let list = memory.read(place)?;
+    let sorted = list::sorted(memory, ty, list, list::borrow)?;
+    memory.write(place, sorted)
 }
 
 #[inline(never)]

@@ -115,6 +115,10 @@ pub(super) enum Kind {
         ty: TypeId,
         lies: Lies,
     },
+    /// A list that `list_borrow` is filling. Nothing else can use it before it is sealed.
+    Borrowing {
+        ty: TypeId,
+    },
     /// The address of a word, `offset` words into a value of type `ty`.
     At {
         ty: TypeId,
@@ -285,6 +289,8 @@ pub(super) fn join_plain(left: Kind, right: Kind) -> Option<Kind> {
         (Bool, Zero | Bit | Bool) | (Zero | Bit, Bool) => Bool,
         (Zero, other @ (Str { .. } | Container { .. } | Found { .. } | Cursor { .. }))
         | (other @ (Str { .. } | Container { .. } | Found { .. } | Cursor { .. }), Zero) => other,
+        (Zero, list @ Borrowing { .. }) | (list @ Borrowing { .. }, Zero) => list,
+        (Borrowing { .. }, _) if left == right => left,
         (Zero, Entry { map, lies }) | (Entry { map, lies }, Zero) => Cursor { map, lies },
         (Str { may: a, roots: x }, Str { may: b, roots: y }) if a & b != 0 => Str {
             may: a & b,

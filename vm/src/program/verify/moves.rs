@@ -2,6 +2,8 @@
 //!
 //! A detached value is read-only and stays valid until the handler ends, unless a place adopts it. From then on, whatever
 //! may refer to it depends on that place.
+//!
+//! A list that borrows its elements depends on all that they depend on. It cannot be read before it is sealed, or changed afterwards.
 
 use super::kind::{Kind, Lies};
 use super::region::Typing;
@@ -24,6 +26,19 @@ impl Typing<'_> {
         use Instruction as I;
         Ok(match instruction {
             I::Seal { dst, src, ty } => Some((dst, self.seal(registers, src, ty)?)),
+            I::ListBorrow { place, value, ty } => {
+                let roots = self.value(registers, value, self.element_type(ty)?)?;
+                let site = self.borrowing_list(registers, place, ty)?;
+                self.note_roots(registers, site, roots);
+                None
+            }
+            I::ListArrange { place, ty } => {
+                if !self.program.types.is_ordered(self.element_type(ty)?) {
+                    return wrong("the type cannot be ordered");
+                }
+                self.borrowing_list(registers, place, ty)?;
+                None
+            }
             I::Detach {
                 dst,
                 place,
@@ -82,10 +97,37 @@ impl Typing<'_> {
         })
     }
 
+    /// The new word at `place` only ever holds a list that borrows its elements. Returns its site.
+    fn borrowing_list(
+        &mut self,
+        registers: &Registers,
+        place: Reg,
+        ty: TypeId,
+    ) -> Result<u32, Wrong> {
+        // An attempt that began after the word was made could undo what an element refers to.
+        if let Kind::Fresh {
+            site, offset: 0, ..
+        } = self.read(registers, place)?
+            && self.sites.is_in_current_attempt(site)
+        {
+            self.sites.raise(site, 0, Kind::Borrowing { ty });
+            if self.sites.word(site, 0, Roots::NONE) == Some(Kind::Borrowing { ty }) {
+                return Ok(site);
+            }
+        }
+        wrong(format!("r{} is not the place of a new list", place.0))
+    }
+
     /// New words become a value, and can no longer be reached as new words. A value that refers to memory of others is
     /// read-only.
     fn seal(&mut self, registers: &mut Registers, src: Reg, ty: TypeId) -> Result<Kind, Wrong> {
-        let roots = self.value(registers, src, ty)?;
+        let is_list = self.element_type(ty).is_ok();
+        let roots = if is_list {
+            self.borrowing_list(registers, src, ty)?;
+            self.read(registers, src)?.roots()
+        } else {
+            self.value(registers, src, ty)?
+        };
         let Kind::Fresh { site, offset, .. } = self.read(registers, src)? else {
             return wrong(format!("r{} is not the address of new words", src.0));
         };
@@ -95,7 +137,7 @@ impl Typing<'_> {
                 *kind = Kind::Stale;
             }
         }
-        let lies = match roots == Roots::NONE && self.sites.raise_to(site, offset, ty) {
+        let lies = match !is_list && roots == Roots::NONE && self.sites.raise_to(site, offset, ty) {
             true => Lies::OWNED,
             false => Lies::read_only(roots),
         };

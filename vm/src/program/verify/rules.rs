@@ -121,6 +121,10 @@ impl Typing<'_> {
             | I::Sub { dst, left, right }
             | I::Mul { dst, left, right }
             | I::Div { dst, left, right }
+            | I::AddFloat { dst, left, right }
+            | I::SubFloat { dst, left, right }
+            | I::MulFloat { dst, left, right }
+            | I::DivFloat { dst, left, right }
             | I::Rem { dst, left, right } => {
                 self.ints(registers, left, right)?;
                 Some((dst, Kind::Int))
@@ -129,6 +133,7 @@ impl Typing<'_> {
             | I::MulImm { dst, left: src, .. }
             | I::DivImm { dst, left: src, .. }
             | I::RemImm { dst, left: src, .. }
+            | I::ConvertInt { dst, src }
             | I::Neg { dst, src } => {
                 self.int(registers, src)?;
                 Some((dst, Kind::Int))
@@ -143,6 +148,10 @@ impl Typing<'_> {
             }
             I::Lt { dst, left, right } | I::Le { dst, left, right } => {
                 self.scalars(registers, left, right)?;
+                Some((dst, Kind::Bool))
+            }
+            I::LtFloat { dst, left, right } | I::LeFloat { dst, left, right } => {
+                self.ints(registers, left, right)?;
                 Some((dst, Kind::Bool))
             }
             I::Not { dst, src } => {
@@ -445,6 +454,8 @@ impl Typing<'_> {
             | I::DropFront { .. }
             | I::ListJoin { .. } => self.on_strings(registers, instruction)?,
             I::Seal { .. }
+            | I::ListBorrow { .. }
+            | I::ListArrange { .. }
             | I::Detach { .. }
             | I::Adopt { .. }
             | I::Hold { .. }

@@ -88,6 +88,12 @@ impl<'p> Sites<'p> {
         root
     }
 
+    /// Whether as many attempts are open as where the block is made.
+    pub(super) fn is_in_current_attempt(&mut self, site: u32) -> bool {
+        let site = self.find(site);
+        self.sites[site as usize].attempts == self.attempts
+    }
+
     /// The size in words.
     pub(super) fn size(&mut self, site: u32) -> u32 {
         let site = self.find(site);

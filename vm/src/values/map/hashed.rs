@@ -16,7 +16,7 @@ use crate::base::barrier::keep_loop;
 use crate::base::error::Stop;
 use crate::base::seeded::SplitMix64;
 use crate::memory::state::HASH_KEY;
-use crate::memory::{LANE, Memory, Role, at, heap};
+use crate::memory::{Memory, Role, at, heap};
 use crate::program::types::Kind;
 use crate::seam::touch;
 use crate::values::halves::{high, low, pair, set_low, space, whole};
@@ -170,7 +170,8 @@ pub(crate) fn hash_string(
     key: u64,
     sum: u64,
 ) -> Result<u64, Stop> {
-    if string & LANE != 0 {
+    let reader = bytes::WordReader::new(memory, string)?;
+    if reader.is_lane_block() {
         let (words, length) = bytes::lane_string(memory, string)?;
         let sum = words.iter().fold(mix(sum, length, key), |sum, word| {
             keep_loop();
@@ -179,10 +180,10 @@ pub(crate) fn hash_string(
         memory.charge(words.len() as u64)?;
         return Ok(sum);
     }
-    let length = bytes::len(memory, string)?;
+    let length = reader.len();
     memory.charge(length.div_ceil(8))?;
-    (1..=length.div_ceil(8)).try_fold(mix(sum, length, key), |sum, word| {
-        Ok(mix(sum, memory.read(at(string, word))?, key))
+    (0..length.div_ceil(8)).try_fold(mix(sum, length, key), |sum, index| {
+        Ok(mix(sum, reader.word(memory, index)?, key))
     })
 }
 

@@ -22,7 +22,7 @@ mod hashed;
 mod index;
 mod ordered;
 #[cfg(pasc_threaded)]
-mod quick;
+pub(crate) mod quick;
 
 pub(crate) use entry::{MapType, first_entry, len, next_entry, previous_entry};
 pub(crate) use hashed::{hash_string, mix};

@@ -68,10 +68,11 @@ fn entries_before(memory: &Memory<impl Role>, node: u64, end: u64) -> Result<u64
 #[inline(always)]
 fn prefix(memory: &Memory<impl Role>, ty: MapType, key: u64) -> Result<u64, Stop> {
     let is_string = matches!(ty.key_kind, Kind::Bytes | Kind::Text | Kind::Address);
-    if !is_string || bytes::len(memory, key)? == 0 {
+    let string = bytes::WordReader::new(memory, if is_string { key } else { 0 })?;
+    if string.len() == 0 {
         return Ok(0);
     }
-    Ok(memory.read(at(key, 1))?.swap_bytes())
+    Ok(string.word(memory, 0)?.swap_bytes())
 }
 
 /// Notes the prefix of a new entry's key.

@@ -1,4 +1,4 @@
-//! Finds a number, or a string of the lane's own memory, in a hash table of the state. Unlike the general search, it does not ask for each
+//! Finds a number, or a string of the lane's own memory, in a hash table. Unlike the general search, it does not ask for each
 //! word where it lies. It costs the same fuel, and gives up on anything unusual.
 
 use super::MapType;
@@ -8,18 +8,24 @@ use crate::memory::state::HASH_KEY;
 use crate::memory::{LANE, Memory, Role, at};
 use crate::program::abi::ENTRY_KEY;
 use crate::program::types::Kind;
-use crate::values::halves::{high, low};
+use crate::values::halves::{high, low, space, whole};
 use crate::values::short;
+use crate::values::windows::WINDOW;
 
 /// The entry with this key, 0 if there is none.
 #[inline(always)]
 pub(super) fn find(memory: &mut Memory<impl Role>, ty: MapType, map: u64, key: u64) -> Option<u64> {
     let (entry, steps) = match ty.key_kind {
-        _ if ty.sorted || map == 0 || map & LANE != 0 => return None,
+        _ if ty.sorted || map == 0 => return None,
+        Kind::Int if map & LANE != 0 => (find_lane_number(memory, map, key)?, 0),
         Kind::Int => (find_number(memory, map, key)?, 0),
         Kind::Bytes | Kind::Text | Kind::Address => {
             let (words, length) = short::string(memory, key)?;
-            let entry = find_string(memory, map, words, length)?;
+            let entry = if map & LANE == 0 {
+                find_string(memory, map, words, length)?
+            } else {
+                find_lane_string(memory, map, words, length)?
+            };
             // The key is hashed, and compared if it is there.
             (entry, words.len() as u64 * if entry == 0 { 1 } else { 2 })
         }
@@ -29,61 +35,132 @@ pub(super) fn find(memory: &mut Memory<impl Role>, ty: MapType, map: u64, key: u
     Some(entry)
 }
 
+/// The entry after this one, 0 after the last.
+#[inline(always)]
+pub(crate) fn next_entry(memory: &Memory<impl Role>, entry: u64) -> Option<u64> {
+    let links = if entry & LANE == 0 {
+        memory.peek_state(at(entry, 1))?
+    } else {
+        memory.peek_lane(at(entry, 1))?
+    };
+    Some(whole(high(links), space(entry)))
+}
+
 #[inline(never)]
 fn find_number(memory: &Memory<impl Role>, map: u64, key: u64) -> Option<u64> {
-    let factor = memory.peek_copies(HASH_KEY + 1)?;
-    let entry = first_with_hash(memory, map, mix(memory.peek_copies(HASH_KEY)?, key, factor))?;
-    (entry == 0 || memory.peek_state(at(entry, ENTRY_KEY.into()))? == key).then_some(entry)
+    Table::<_, 0>(memory).with_number(map, key)
 }
 
 #[inline(never)]
 fn find_string(memory: &Memory<impl Role>, map: u64, words: &[u64], length: u64) -> Option<u64> {
-    let factor = memory.peek_copies(HASH_KEY + 1)?;
-    let (mut hash, mut index) = (mix(memory.peek_copies(HASH_KEY)?, length, factor), 0);
-    // The barrier keeps this short loop from being unrolled.
-    while let Some(word) = words.get(index as usize) {
-        (hash, index) = (mix(hash, *word, factor), opaque(index + 1));
-    }
-    let entry = first_with_hash(memory, map, hash)?;
-    if entry == 0 {
-        return Some(0);
-    }
-    let stored = memory.peek_unchanged(at(entry, ENTRY_KEY.into()))?;
-    if low(memory.peek_unchanged(stored)?) != length {
-        return None;
-    }
-    for (word, address) in words.iter().zip(stored + 1..) {
-        if memory.peek_unchanged(address)? != *word {
-            return None;
-        }
-    }
-    Some(entry)
+    Table::<_, 0>(memory).with_string(map, words, length)
 }
 
-/// The first entry whose key has this hash, 0 if there is none.
-#[inline(always)]
-fn first_with_hash(memory: &Memory<impl Role>, map: u64, hash: u64) -> Option<u64> {
-    let hash = low(hash ^ hash >> 32);
-    let (buckets, mut block) = (
-        high(memory.peek_state(map)?),
-        low(memory.peek_state(at(map, 2))?),
-    );
-    let mut entry = block;
-    if buckets > 1 {
-        let bucket = bucket_of(hash, buckets);
-        if buckets > 2 * SEGMENT {
-            block = memory.peek_unchanged(block + bucket / 2 / SEGMENT)?;
+#[inline(never)]
+fn find_lane_number(memory: &Memory<impl Role>, map: u64, key: u64) -> Option<u64> {
+    Table::<_, LANE>(memory).with_number(map, key)
+}
+
+#[inline(never)]
+fn find_lane_string(
+    memory: &Memory<impl Role>,
+    map: u64,
+    words: &[u64],
+    length: u64,
+) -> Option<u64> {
+    Table::<_, LANE>(memory).with_string(map, words, length)
+}
+
+/// Reads hash tables in one space: the state or the lane's own memory. Its addresses are relative to that space.
+struct Table<'a, 'm, R: Role, const SPACE: u64>(&'a Memory<'m, R>);
+
+impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
+    #[inline(always)]
+    fn word(&self, address: u64) -> Option<u64> {
+        if SPACE == LANE {
+            self.0.peek_index(address)
+        } else {
+            self.0.peek_state(address)
         }
-        entry = low(memory.peek_state(at(block, bucket / 2 % SEGMENT))? >> (32 * (bucket % 2)));
     }
-    let mut links = 0;
-    while entry != 0 {
-        links = opaque(links + 1);
-        let link = memory.peek_state(entry).filter(|_| links <= USUAL_LINKS)?;
-        if high(link) == hash {
-            break;
+
+    /// A word that the message has seldom written.
+    #[inline(always)]
+    fn old_word(&self, address: u64) -> Option<u64> {
+        if SPACE == LANE {
+            self.0.peek_index(address)
+        } else {
+            self.0.peek_unchanged(address)
         }
-        entry = low(link);
     }
-    Some(entry)
+
+    /// A word that is seldom in the processor's cache.
+    #[inline(always)]
+    fn far_word(&self, address: u64) -> Option<u64> {
+        if SPACE == LANE {
+            self.0.prefetch_for_other(LANE | address);
+        }
+        self.word(address)
+    }
+
+    #[inline(always)]
+    fn with_number(&self, map: u64, key: u64) -> Option<u64> {
+        let factor = self.0.peek_copies(HASH_KEY + 1)?;
+        let entry =
+            self.first_with_hash(map ^ SPACE, mix(self.0.peek_copies(HASH_KEY)?, key, factor))?;
+        (entry == 0 || self.word(at(entry, ENTRY_KEY.into()))? == key)
+            .then_some(whole(entry, SPACE))
+    }
+
+    #[inline(always)]
+    fn with_string(&self, map: u64, words: &[u64], length: u64) -> Option<u64> {
+        let factor = self.0.peek_copies(HASH_KEY + 1)?;
+        let mut hash = mix(self.0.peek_copies(HASH_KEY)?, length, factor);
+        let mut index = 0;
+        // The barrier keeps this short loop from being unrolled.
+        while let Some(word) = words.get(index as usize) {
+            (hash, index) = (mix(hash, *word, factor), opaque(index + 1));
+        }
+        let entry = self.first_with_hash(map ^ SPACE, hash)?;
+        if entry == 0 {
+            return Some(0);
+        }
+        let stored = self.old_word(at(entry, ENTRY_KEY.into()))? ^ SPACE;
+        let header = self.old_word(stored)?;
+        if low(header) != length || SPACE == LANE && header & WINDOW != 0 {
+            return None;
+        }
+        for (word, address) in words.iter().zip(stored + 1..) {
+            if self.old_word(address)? != *word {
+                return None;
+            }
+        }
+        Some(entry | SPACE)
+    }
+
+    /// The first entry whose key has this hash, 0 if there is none.
+    #[inline(always)]
+    fn first_with_hash(&self, map: u64, hash: u64) -> Option<u64> {
+        let hash = low(hash ^ hash >> 32);
+        let buckets = high(self.word(map)?);
+        let mut block = low(self.word(at(map, 2))?);
+        let mut entry = block;
+        if buckets > 1 {
+            let bucket = bucket_of(hash, buckets);
+            if buckets > 2 * SEGMENT {
+                block = self.old_word(block + bucket / 2 / SEGMENT)?;
+            }
+            entry = low(self.far_word(at(block, bucket / 2 % SEGMENT))? >> (32 * (bucket % 2)));
+        }
+        let mut links = 0;
+        while entry != 0 {
+            links = opaque(links + 1);
+            let link = self.far_word(entry).filter(|_| links <= USUAL_LINKS)?;
+            if high(link) == hash {
+                break;
+            }
+            entry = low(link);
+        }
+        Some(entry)
+    }
 }

@@ -44,7 +44,7 @@ pub(super) fn operand(bits: u64) -> Result<Float, Stop> {
 
 /// The word for the result of a calculation. The check follows it, so it also sees a fault during the calculation.
 #[inline]
-pub(super) fn result(number: Option<Float>) -> Result<u64, Stop> {
+pub(crate) fn result(number: Option<Float>) -> Result<u64, Stop> {
     let bits = number.map(|number| opaque(number.to_bits()));
     check_rounding()?;
     bits.ok_or(NOT_A_NUMBER)

@@ -8,7 +8,7 @@ mod counted;
 mod decimal;
 mod extension;
 mod failure;
-mod float;
+pub(crate) mod float;
 mod hash;
 mod math;
 mod number;
@@ -16,6 +16,7 @@ mod observed;
 #[cfg(pasc_threaded)]
 pub(crate) mod quick;
 mod range;
+mod slices;
 mod string;
 mod usage;
 

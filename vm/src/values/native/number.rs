@@ -3,7 +3,7 @@
 use super::{ByteRange, Words};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::{Memory, Role, at};
-use crate::values::bytes;
+use crate::values::{bytes, windows};
 
 macro_rules! on_words {
     ($($name:ident($a:ident, $b:ident) $result:expr;)+) => {$(
@@ -173,6 +173,8 @@ fn range<R: Role>(memory: &mut Memory<'_, R>, words: Words, big: bool) -> Result
     if !(1..=8).contains(&(to - from)) {
         return Err(Stop::error(ErrorCode::BadArgument));
     }
+    let (bytes, start) = windows::locate(memory, bytes)?;
+    let (from, to) = (start + from, start + to);
     let (first, shift) = (from / 8, 8 * (from % 8));
     let mut number = memory.read(at(bytes, 1 + first))? >> shift;
     if (to - 1) / 8 != first {

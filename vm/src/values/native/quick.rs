@@ -2,6 +2,7 @@
 //! function, or gives up without any effect.
 
 use super::counted::LONGEST_HEADER;
+use super::slices::continues;
 use super::string::{FIRST_STARTS, NOWHERE, byte_in, other_case};
 use crate::base::barrier::opaque;
 use crate::memory::{LANE, Memory, Role};
@@ -75,6 +76,48 @@ pub(crate) fn slice_bytes(
     )
 }
 
+#[inline(always)]
+pub(crate) fn slice_text(
+    memory: &mut Memory<impl Role>,
+    text: u64,
+    from: u64,
+    to: u64,
+) -> Option<u64> {
+    let bytes: &[u8] = bytemuck::cast_slice(short::string(memory, text)?.0);
+    for end in [from, to] {
+        if bytes
+            .get(end as usize)
+            .is_some_and(|byte| continues((*byte).into()))
+        {
+            return None;
+        }
+    }
+    slice_bytes(memory, text, from, to)
+}
+
+/// Reads a range that is exactly one word of the string.
+#[inline(always)]
+pub(crate) fn whole_word(
+    memory: &Memory<impl Role>,
+    string: u64,
+    from: u64,
+    to: u64,
+) -> Option<u64> {
+    let (words, length) = short::string(memory, string)?;
+    let word = *words.get((from / 8) as usize)?;
+    (from.is_multiple_of(8) && to == from + 8 && to <= length).then_some(word)
+}
+
+#[inline(always)]
+pub(crate) fn decimal_operand(
+    memory: &mut Memory<impl Role>,
+    [whole, fraction, precision]: [u64; 3],
+) -> Option<u64> {
+    let (older, new) = memory.quick_take(4, 0)?;
+    *new.first_chunk_mut()? = [header(24, 3), whole, fraction, precision];
+    Some(LANE | older.len() as u64)
+}
+
 /// Pays `steps`, and copies a range that the string has.
 #[inline(always)]
 fn cut(
@@ -105,7 +148,7 @@ fn cut(
     Some(LANE | start as u64)
 }
 
-/// Finds one byte, from the start.
+/// Finds one byte, if the first stretch of the search decides.
 #[inline(always)]
 pub(crate) fn find(
     memory: &mut Memory<impl Role>,
@@ -114,21 +157,32 @@ pub(crate) fn find(
     start: u64,
 ) -> Option<u64> {
     // Zero would also be found behind the last byte.
-    let (0, (&[byte @ 1..=255], 1)) = (start, short::string(memory, part)?) else {
+    let (&[byte @ 1..=255], 1) = short::string(memory, part)? else {
         return None;
     };
     let (words, length) = short::string(memory, whole)?;
-    if length > FIRST_STARTS as u64 {
+    if start >= length {
         return None;
     }
+    let end = length.min(start + FIRST_STARTS as u64);
     let mut found = NOWHERE;
-    for (index, word) in words.iter().enumerate() {
-        if let Some(place) = byte_in(opaque(*word), byte as u8) {
-            found = (8 * index + place) as u64;
+    let mut index = start / 8;
+    let mut wanted = u64::MAX << (8 * (start % 8));
+    while index < words_of(end) {
+        if let Some(place) = byte_in(words.get(index as usize)? & wanted, byte as u8) {
+            found = 8 * index + place as u64;
             break;
         }
+        index = opaque(index + 1);
+        wanted = u64::MAX;
     }
-    memory.work.fuel.pay(1 + length / 8 + words_of(length))?;
+    if found >= end && end < length {
+        return None;
+    }
+    memory
+        .work
+        .fuel
+        .pay(1 + (end - start) / 8 + words_of(end) - start / 8)?;
     Some(found)
 }
 

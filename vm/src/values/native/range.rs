@@ -2,7 +2,7 @@
 
 use crate::base::error::Stop;
 use crate::memory::{LANE, Memory, Role, at};
-use crate::values::bytes;
+use crate::values::{bytes, windows};
 use std::ops::Range;
 
 #[cfg(target_endian = "big")]
@@ -36,6 +36,8 @@ impl ByteRange {
         string: u64,
         range: Range<u64>,
     ) -> Result<ByteRange, Stop> {
+        let (string, start) = windows::locate(memory, string)?;
+        let range = at(start, range.start)..at(start, range.end);
         let (first, end) = (range.start / 8, range.end.div_ceil(8));
         let words = end.saturating_sub(first);
         memory.charge(words)?;

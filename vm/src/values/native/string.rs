@@ -2,42 +2,11 @@
 
 use super::{ByteRange, Words, read};
 use crate::base::error::{ErrorCode, Stop};
+use crate::base::fill::copy_bytes;
 use crate::memory::{Memory, Role, at};
-use crate::program::abi::{MAX_ADDRESS_BYTES, header};
-use crate::values::bytes;
+use crate::program::abi::{MAX_ADDRESS_BYTES, MAX_BYTES, header};
+use crate::values::{bytes, windows};
 use std::ops::Range;
-
-/// A text. What the language calls text is UTF-8.
-fn text<R: Role>(memory: &mut Memory<'_, R>, reference: u64) -> Result<String, Stop> {
-    let bytes = read(memory, reference)?;
-    let text = String::from_utf8(bytes.into_vec());
-    text.map_err(|_| Stop::error(ErrorCode::NotText))
-}
-
-/// The bytes of a range. It costs what the range holds, whatever the length of the string.
-fn sliced<R: Role>(memory: &mut Memory<'_, R>, [string, from, to]: Words) -> Result<u64, Stop> {
-    if from > to || to > bytes::len(memory, string)? {
-        return Err(Stop::error(ErrorCode::IndexOutOfRange));
-    }
-    bytes::slice(memory, string, from, to)
-}
-
-pub(super) fn slice_bytes<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Result<u64, Stop> {
-    sliced(memory, words)
-}
-
-pub(super) fn slice_text<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Result<u64, Stop> {
-    let [text, from, to] = words;
-    let part = sliced(memory, words)?;
-    let length = bytes::len(memory, text)?;
-    for end in [from, to] {
-        // No character begins with a byte that goes on with one.
-        if end < length && bytes::byte(memory, text, end)? & 0xc0 == 0x80 {
-            return Err(Stop::error(ErrorCode::NotText));
-        }
-    }
-    Ok(part)
-}
 
 pub(super) fn starts_with<R: Role>(
     memory: &mut Memory<'_, R>,
@@ -125,24 +94,24 @@ const MAX_STARTS: usize = 4096;
 
 /// The ranges in which a part of `part` bytes is looked for one after the other, from `start` on: a
 /// search that soon finds it costs little, however much there is to search.
-fn windows(start: usize, length: usize, part: usize) -> impl Iterator<Item = Range<usize>> {
+fn stretches(start: usize, length: usize, part: usize) -> impl Iterator<Item = Range<usize>> {
     let (mut from, mut most) = (start, FIRST_STARTS.max(part));
     std::iter::from_fn(move || {
         let starts = (length + 1).checked_sub(part)?.checked_sub(from)?.min(most);
-        let window = from..from + starts + part - 1;
+        let stretch = from..from + starts + part - 1;
         from += starts;
         most = (2 * most).min(MAX_STARTS.max(part));
-        (starts > 0).then_some(window)
+        (starts > 0).then_some(stretch)
     })
 }
 
 /// Pays for a search: the worst case compares all of the part at each place.
 fn charge_search<R: Role>(
     memory: &mut Memory<'_, R>,
-    window: &Range<usize>,
+    stretch: &Range<usize>,
     part: usize,
 ) -> Result<(), Stop> {
-    let starts = (window.len() + 1).saturating_sub(part);
+    let starts = (stretch.len() + 1).saturating_sub(part);
     memory.charge((starts as u64).saturating_mul(part as u64) / 8)
 }
 
@@ -156,10 +125,10 @@ pub(super) fn find<R: Role>(memory: &mut Memory<'_, R>, [a, b, start]: Words) ->
     if part_length == 0 {
         return Ok(start);
     }
-    for window in windows(start as usize, length as usize, part_length) {
-        charge_search(memory, &window, part_length)?;
-        let from = window.start as u64;
-        let range = ByteRange::new(memory, a, from..window.end as u64)?;
+    for stretch in stretches(start as usize, length as usize, part_length) {
+        charge_search(memory, &stretch, part_length)?;
+        let from = stretch.start as u64;
+        let range = ByteRange::new(memory, a, from..stretch.end as u64)?;
         if let Some(index) = first(range.bytes(memory)?, part.bytes(memory)?) {
             return Ok(from + index as u64);
         }
@@ -178,10 +147,36 @@ pub(super) fn find_last<R: Role>(
     }
     charge_search(memory, &(0..length as usize), part_length as usize)?;
     let (whole, part) = (ByteRange::whole(memory, a)?, ByteRange::whole(memory, b)?);
-    let (whole, part) = (whole.bytes(memory)?, part.bytes(memory)?);
-    let mut starts = whole.windows(part.len().max(1));
-    let index = starts.rposition(|start| start == part);
+    let index = last(whole.bytes(memory)?, part.bytes(memory)?);
     Ok(index.map_or(NOWHERE, |index| index as u64))
+}
+
+/// Like [`find_last`], but pays only for the end of the string that it searches.
+pub(super) fn find_from_end<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [a, b, _]: Words,
+) -> Result<u64, Stop> {
+    let length = bytes::len(memory, a)?;
+    let part = ByteRange::whole(memory, b)?;
+    if part.length == 0 {
+        return Ok(length);
+    }
+    for stretch in stretches(0, length as usize, part.length) {
+        charge_search(memory, &stretch, part.length)?;
+        let from = length - stretch.end as u64;
+        let range = ByteRange::new(memory, a, from..length - stretch.start as u64)?;
+        if let Some(index) = last(range.bytes(memory)?, part.bytes(memory)?) {
+            return Ok(from + index as u64);
+        }
+    }
+    Ok(NOWHERE)
+}
+
+/// The last index at which `part`, which is not empty, stands in `whole`.
+fn last(whole: &[u8], part: &[u8]) -> Option<usize> {
+    whole
+        .windows(part.len().max(1))
+        .rposition(|start| start == part)
 }
 
 /// The first index from `start` on at which `part` stands in `whole`.
@@ -191,11 +186,11 @@ fn found<R: Role>(
     part: &[u8],
     start: usize,
 ) -> Result<Option<usize>, Stop> {
-    for window in windows(start, whole.len(), part.len()) {
-        charge_search(memory, &window, part.len())?;
-        let bytes = whole.get(window.clone()).unwrap_or(&[]);
+    for stretch in stretches(start, whole.len(), part.len()) {
+        charge_search(memory, &stretch, part.len())?;
+        let bytes = whole.get(stretch.clone()).unwrap_or(&[]);
         if let Some(index) = first(bytes, part) {
-            return Ok(Some(window.start + index));
+            return Ok(Some(stretch.start + index));
         }
     }
     Ok(None)
@@ -221,9 +216,37 @@ pub(super) fn replace<R: Role>(
     bytes::new(memory, &made)
 }
 
-pub(super) fn trim<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
-    let text = text(memory, a)?;
-    bytes::new(memory, text.trim().as_bytes())
+pub(super) fn repeat<R: Role>(
+    memory: &mut Memory<'_, R>,
+    [a, times, _]: Words,
+) -> Result<u64, Stop> {
+    if times.cast_signed() <= 0 || bytes::len(memory, a)? == 0 {
+        return Ok(0);
+    }
+    let piece = windows::flatten(memory, a)?;
+    let piece = bytes::own(memory, piece)?;
+    let size = bytes::len(memory, piece)?;
+    let length = size.saturating_mul(times);
+    let words = length.div_ceil(8);
+    if length > MAX_BYTES {
+        return Err(Stop::error(ErrorCode::ArenaFull));
+    }
+    let made = memory.alloc_arena(1 + words)?;
+    memory.charge(words)?;
+    memory.write(made, header(length, words))?;
+    let (source, places) =
+        memory.lane_words_mut(at(piece, 1), size.div_ceil(8), at(made, 1), words)?;
+    let source: &[u8] = bytemuck::cast_slice(source);
+    let places: &mut [u8] = bytemuck::cast_slice_mut(places);
+    let mut filled = size as usize;
+    copy_bytes(&mut places[..filled], &source[..filled]);
+    while filled < length as usize {
+        let (done, rest) = places.split_at_mut(filled);
+        let count = filled.min(length as usize - filled);
+        copy_bytes(&mut rest[..count], &done[..count]);
+        filled += count;
+    }
+    Ok(made)
 }
 
 pub(super) fn to_upper<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
@@ -237,7 +260,8 @@ pub(super) fn to_lower<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> R
 /// A copy in which the 26 letters from `FIRST` on have the other case. It changes eight bytes at a time.
 #[inline(always)]
 fn with_case<const FIRST: u8>(memory: &mut Memory<impl Role>, string: u64) -> Result<u64, Stop> {
-    let length = bytes::len(memory, string)?;
+    let string = bytes::WordReader::new(memory, string)?;
+    let length = string.len();
     if length == 0 {
         return Ok(0);
     }
@@ -245,9 +269,9 @@ fn with_case<const FIRST: u8>(memory: &mut Memory<impl Role>, string: u64) -> Re
     memory.charge(words)?;
     let (copy, _) = memory.take_arena(1 + words)?;
     memory.write(copy, header(length, words))?;
-    for index in 1..1 + words {
-        let word = memory.read(at(string, index))?;
-        memory.write(at(copy, index), other_case::<FIRST>(word))?;
+    for index in 0..words {
+        let word = string.word(memory, index)?;
+        memory.write(at(copy, 1 + index), other_case::<FIRST>(word))?;
     }
     Ok(copy)
 }

@@ -168,3 +168,104 @@ fn only_new_words_are_sealed_or_kept() {
         );
     }
 }
+
+/// Puts the label into a new list, whose place is in `r0`.
+fn borrow_label() -> Vec<I> {
+    vec![
+        new(R[0], 1),
+        I::LoadState {
+            dst: R[1],
+            from: LABEL,
+        },
+        borrow(R[0]),
+    ]
+}
+
+fn borrow(place: Reg) -> I {
+    I::ListBorrow {
+        place,
+        value: R[1],
+        ty: id().names,
+    }
+}
+
+fn seal_list() -> I {
+    I::Seal {
+        dst: R[2],
+        src: R[0],
+        ty: id().names,
+    }
+}
+
+#[test]
+fn a_borrowing_list_lasts_until_the_source_of_an_element_changes() {
+    let sealed = [borrow_label(), vec![seal_list(), load(R[3], R[2], 0)]].concat();
+    let write = [
+        place(R[4], LABEL),
+        constant(R[5], 0),
+        assign(R[4], R[5], id().text),
+    ];
+    let read = [I::ListLen {
+        dst: R[7],
+        list: R[3],
+    }];
+    accepted(&[&sealed[..], &read].concat());
+    freed(&[&sealed[..], &write, &read].concat(), 3);
+    freed(&[&borrow_label()[..], &write, &[seal_list()]].concat(), 0);
+}
+
+#[test]
+fn a_borrowing_list_is_neither_read_before_its_seal_nor_changed_after_it() {
+    let after = |code: &[I]| [&borrow_label(), code].concat();
+    let ty = id().names;
+    refused_at_last(
+        &after(&[
+            load(R[3], R[0], 0),
+            I::ListLen {
+                dst: R[7],
+                list: R[3],
+            },
+        ]),
+        "r3 is not a list",
+    );
+    freed(&after(&[seal_list(), borrow(R[0])]), 0);
+    refused_at_last(
+        &after(&[seal_list(), I::ListArrange { place: R[2], ty }]),
+        "r2 is not the place of a new list",
+    );
+    refused_at_last(
+        &after(&[
+            seal_list(),
+            I::ListPush {
+                place: R[2],
+                value: R[1],
+                ty,
+            },
+        ]),
+        "r2 is part of something that cannot be changed",
+    );
+}
+
+#[test]
+fn no_other_list_borrows() {
+    let label = I::LoadState {
+        dst: R[1],
+        from: LABEL,
+    };
+    let names = I::LoadState {
+        dst: R[2],
+        from: NAMES,
+    };
+    let phrase = "r0 is not the place of a new list";
+    refused_at_last(&[label, place(R[0], NAMES), borrow(R[0])], phrase);
+    refused_at_last(
+        &[
+            label,
+            names,
+            new(R[0], 1),
+            store(R[0], 0, R[2]),
+            borrow(R[0]),
+        ],
+        phrase,
+    );
+}
