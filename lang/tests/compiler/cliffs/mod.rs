@@ -183,7 +183,7 @@ fn every_function_of_the_library_has_a_cost_and_a_row() {
     let differing = &public ^ &documented;
     assert!(
         differing.is_empty(),
-        "update library-costs.md: {differing:?}"
+        "update docs/reference/library-costs.md: {differing:?}"
     );
     let rows = FILES.iter().flat_map(|&file| parse(file).1);
     let measured: BTreeSet<String> = rows

@@ -209,9 +209,11 @@ impl<'p> Evaluator<'p> {
             let (is_list, length) = (matches!(before, Value::List(_)), before.len() as i64);
             drop(before);
             let result = collections::change(self.changeable(&place)?, name, &arguments)?;
-            if let ("insert", [key, _], false) = (name, &arguments[..], is_list) {
-                // This is the assignment `m[key] = value`.
-                self.note_replaced(&place.then(Step::Index(key.clone())), &Reach::All);
+            if let ("insert", 2, false) | ("extend", _, false) = (name, arguments.len(), is_list) {
+                // These are assignments `m[key] = value`.
+                for key in keys {
+                    self.note_replaced(&place.clone().then(Step::Index(key)), &Reach::All);
+                }
                 return Ok(result);
             }
             let reach = match name {

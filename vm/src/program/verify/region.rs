@@ -238,7 +238,9 @@ pub(super) fn check(
             continue;
         };
         typing.sites.attempts = open[block];
+        typing.sites.depth = open[block];
         for (position, instruction) in blocks.instructions(block) {
+            typing.sites.depth -= u32::from(matches!(instruction, Instruction::Keep {}));
             typing
                 .step(&mut kinds, instruction, position)
                 .or_else(|text| fault(Some(position), text))?;

@@ -22,8 +22,10 @@ struct Site {
     words: Vec<Kind>,
     /// The variables of the state that words refer into, at some time.
     roots: Roots,
-    /// How many attempts are open where it is made.
+    /// How many attempts are open at the start of the block of code that makes it.
     attempts: u32,
+    /// How many of those are still open where it is made.
+    depth: u32,
 }
 
 /// The blocks of a region.
@@ -34,8 +36,10 @@ pub(super) struct Sites<'p> {
     at: BTreeMap<u32, u32>,
     new_words: u32,
     changed: bool,
-    /// How many attempts are open where something is stored now.
+    /// How many attempts are open at the start of the current block of code. Built programs were accepted by this count.
     pub(super) attempts: u32,
+    /// How many of those are still open.
+    pub(super) depth: u32,
     /// How many words were looked at.
     pub(super) work: u64,
 }
@@ -49,6 +53,7 @@ impl<'p> Sites<'p> {
             new_words: 0,
             changed: false,
             attempts: 0,
+            depth: 0,
             work: 0,
         }
     }
@@ -69,6 +74,7 @@ impl<'p> Sites<'p> {
             words: vec![Kind::Zero; size as usize],
             roots: Roots::NONE,
             attempts: self.attempts,
+            depth: self.depth,
         });
         Some(site)
     }
@@ -91,7 +97,7 @@ impl<'p> Sites<'p> {
     /// Whether as many attempts are open as where the block is made.
     pub(super) fn is_in_current_attempt(&mut self, site: u32) -> bool {
         let site = self.find(site);
-        self.sites[site as usize].attempts == self.attempts
+        self.sites[site as usize].depth == self.depth
     }
 
     /// The size in words.
@@ -315,9 +321,9 @@ impl<'p> Sites<'p> {
         }
         let (left, right) = (left.min(right), left.max(right));
         let words = std::mem::take(&mut self.sites[right as usize].words);
-        let (roots, attempts) = {
+        let (roots, attempts, depth) = {
             let right = &self.sites[right as usize];
-            (right.roots, right.attempts)
+            (right.roots, right.attempts, right.depth)
         };
         self.work += words.len() as u64;
         self.sites[right as usize].same_as = left;
@@ -325,6 +331,7 @@ impl<'p> Sites<'p> {
         kept.words.truncate(words.len());
         kept.roots = kept.roots.with(roots);
         kept.attempts = kept.attempts.min(attempts);
+        kept.depth = kept.depth.min(depth);
         for (offset, word) in words.into_iter().enumerate() {
             self.raise(left, offset as u32, word);
         }
