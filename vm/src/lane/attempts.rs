@@ -36,6 +36,13 @@ impl Work {
         self.attempts.extend(local);
     }
 
+    /// Whether an open attempt has to catch the current error, so that the handler must not end with it.
+    pub(crate) fn catches_error(&self) -> bool {
+        touch(&self.attempts);
+        touch(&self.error_place);
+        !self.attempts.is_empty() && self.error_place.code != ErrorCode::OutOfFuel as u8
+    }
+
     /// Closes the last attempt: its savepoint.
     fn close_attempt(&mut self) -> Result<[u64; PARTS], Stop> {
         touch(&self.attempts);
@@ -126,12 +133,10 @@ impl Lane {
     /// After an error in an attempt: undoes it, and tells where control goes on. `None` if no attempt is open, or if there
     /// is no fuel to go on with.
     pub(crate) fn undo_failed_attempt(&mut self) -> Result<Option<u32>, Stop> {
-        touch(&self.work.attempts);
-        touch(&self.work.error_place);
-        let code = self.work.error_place.code;
-        if self.work.attempts.is_empty() || code == ErrorCode::OutOfFuel as u8 {
+        if !self.work.catches_error() {
             return Ok(None);
         }
+        let code = self.work.error_place.code;
         if code == 0 {
             // Control came here without an error.
             return Err(Trap::ControlFlow.into());
@@ -215,6 +220,17 @@ mod tests {
         assert!(work.local.calls.is_empty());
         let none = work.undo(&mut registers, &mut outbox, STATE_WORDS);
         assert_eq!(none, Err(Trap::ControlFlow.into()));
+    }
+
+    #[test]
+    fn an_open_attempt_catches_every_error_except_the_end_of_fuel() {
+        let mut work = work();
+        work.error_place.code = ErrorCode::Assertion as u8;
+        assert!(!work.catches_error());
+        begin(&mut work, &mut [7; REGISTERS], 50, &Outbox::new());
+        assert!(work.catches_error());
+        work.error_place.code = ErrorCode::OutOfFuel as u8;
+        assert!(!work.catches_error());
     }
 
     #[test]

@@ -471,6 +471,10 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
             if black_box(lane).work.error_place.code != code as u8 && keeps(Check::Ends) {
                 return Err(Trap::Error.into());
             }
+            // A wild jump can skip the code that goes on after a failed attempt.
+            if lane.work.catches_error() && keeps(Check::Ends) {
+                return Err(Trap::ControlFlow.into());
+            }
             if !has_right_way_to_error(lane) && keeps(Check::Trail) {
                 return Err(Trap::Guard.into());
             }
