@@ -1,6 +1,6 @@
-//! Follows `docs/learning/tutorial.md` in a shell, as its readers do, and compares the output with the page.
+//! Follows the tutorials in a shell, as their readers do, and compares the output with each page.
 
-use crate::common::{PATIENCE, content, folder, free_ports, patched, text, use_free_ports};
+use crate::common::{PATIENCE, content, folder, free_ports, patched, root, text, use_free_ports};
 use std::io::{BufRead, BufReader, Write};
 use std::os::unix::process::CommandExt;
 use std::path::{Path, PathBuf};
@@ -90,20 +90,22 @@ fn matches(shown: &str, output: &str) -> bool {
     })
 }
 
-/// `port` replaces the first of the page's ports for HTTP.
-fn run_session(shell: &mut Shell, session: &str, port: u16) {
-    let moved =
-        |text: String, n: u16| text.replace(&(8080 + n).to_string(), &format!("$((HTTP + {n}))"));
-    let session = (0..3)
-        .fold(session.to_owned(), moved)
-        .replace("HTTP", &port.to_string());
-    for step in format!("\n{session}").split("\n$ ").skip(1) {
+/// `port` replaces the first of the page's ports for HTTP, if the page starts a cluster.
+fn run_session(shell: &mut Shell, session: &str, port: Option<u16>) {
+    let mut session = format!("\n{session}");
+    if let Some(port) = port {
+        for n in 0..3 {
+            session = session.replace(&(8080 + n).to_string(), &format!("$((HTTP + {n}))"));
+        }
+        session = session.replace("HTTP", &port.to_string());
+    }
+    for step in session.split("\n$ ").skip(1) {
         let (line, shown) = step.split_once('\n').unwrap_or((step, ""));
         let (command, code) = line.split_once("   # exits ").unwrap_or((line, "0"));
         let (found, output) = shell.run(command);
         assert_eq!(found, code, "{command}\n{output}");
         assert!(matches(shown, &output), "{command}\n{output}");
-        if command.starts_with("cd ") {
+        if let Some(port) = port.filter(|_| command.starts_with("cd ")) {
             use_free_ports(&shell.directory);
             let path = shell.directory.join("cluster.toml");
             let cluster = std::fs::read_to_string(&path).unwrap();
@@ -118,28 +120,67 @@ fn apply(diff: &str, path: &Path) {
     std::fs::write(path, patched(&program, diff)).unwrap();
 }
 
-#[test]
-#[ignore = "second tier: needs curl"]
-fn the_tutorial_does_what_it_shows() {
-    let page = content("docs/learning/tutorial.md");
-    let mut shell = Shell::start(folder("node_tutorial"));
-    let port = free_ports(3);
+/// Follows a page of `docs/learning/`, whose `diff` blocks change `program`.
+fn follow(page: &str, program: &str, port: Option<u16>) {
+    let mut shell = Shell::start(folder(page));
+    let page = content(&format!("docs/learning/{page}.md"));
     let parts: Vec<&str> = page.split("```").collect();
-    assert!(parts.len() > 30);
+    assert!(page.contains("```console"));
     for [before, block] in parts.as_chunks().0 {
         let (language, block) = block.split_once('\n').unwrap();
         let name = before
             .split_once("Save this as `")
             .and_then(|(_, rest)| rest.split('`').next());
-        let program = shell.directory.join("bank.pasc");
+        let program = shell.directory.join(program);
         match (language, name) {
             (_, Some(name)) => std::fs::write(shell.directory.join(name), block).unwrap(),
             ("console", _) => run_session(&mut shell, block, port),
             ("diff", _) => apply(block, &program),
+            // These commands build pasc.
+            ("sh", _) => assert!(block.starts_with("cargo build "), "{block}"),
             _ => assert!(
                 std::fs::read_to_string(program).unwrap().starts_with(block),
                 "{block}"
             ),
         }
+    }
+}
+
+#[test]
+fn the_first_tutorial_does_what_it_shows() {
+    follow("first-program", "sales.pasc", None);
+}
+
+#[test]
+fn the_page_on_traces_does_what_it_shows() {
+    follow("traces", "doors.pasc", None);
+}
+
+#[test]
+fn the_page_on_debugging_does_what_it_shows() {
+    follow("debugging", "bank.pasc", None);
+}
+
+#[test]
+fn the_page_on_bytecode_does_what_it_shows() {
+    follow("listings", "counter.pasc", None);
+}
+
+#[test]
+#[ignore = "second tier: needs curl"]
+fn the_tutorial_does_what_it_shows() {
+    follow("tutorial", "bank.pasc", Some(free_ports(3)));
+}
+
+#[test]
+fn the_sessions_in_the_readme_print_what_they_show() {
+    let readme = content("README.md").replace("cargo run -p pasc-run --", "pasc");
+    assert!(readme.contains("```console\n"));
+    let mut shell = Shell::start(root());
+    for rest in readme.split("```console\n").skip(1) {
+        run_session(&mut shell, rest.split("```").next().unwrap(), None);
+    }
+    for input in content("docs/first/trace.jsonl").lines() {
+        assert!(readme.contains(input), "{input}");
     }
 }
