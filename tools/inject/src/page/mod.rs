@@ -1,8 +1,9 @@
-//! The HTML report. This module computes the data, and the template `page.html` holds all markup and text.
+//! The HTML report. This module computes the data, and the template `page.html` holds all markup.
 //!
 //! The page is a single file that loads nothing. Every value is escaped. Without JavaScript, only the
 //! buttons that copy commands are missing.
 
+mod labels;
 mod places;
 mod tables;
 
@@ -22,11 +23,16 @@ const VISIBLE_SHARE: f64 = 0.005;
 /// without modes and samples.
 pub fn page(workload: &Workload, reports: &[Report], command: &str) -> String {
     let (name, _) = workload.source();
+    let reports = &Vec::from_iter(reports.iter().map(labels::described));
     let groups = places::groups(reports.iter().flat_map(|report| report.by_place.keys()));
     let columns = reports.iter().map(|report| {
         context! { map => places::map(report, &groups), ..summary(workload, report, command) }
     });
-    let outcomes = Outcome::ALL.iter().map(|outcome| {
+    // No campaign has this outcome. It remains only as a field of the JSON format.
+    let outcomes = Outcome::ALL
+        .iter()
+        .filter(|outcome| **outcome != Outcome::RuntimeError);
+    let outcomes = outcomes.map(|outcome| {
         context! { label => outcome.label(), name => outcome.name(), text => outcome.text() }
     });
     let data = context! {
@@ -37,7 +43,8 @@ pub fn page(workload: &Workload, reports: &[Report], command: &str) -> String {
         decades => decades(reports),
         most => reports.iter().map(|report| report.injected).max(),
         lines => tables::lines(workload, reports),
-        sites => tables::rows(reports, |report| &report.by_site),
+        sites => tables::steps(reports),
+        is_machine => reports.iter().all(labels::applies_to),
         bits => tables::rows(reports, |report| &report.by_bit),
         style => Value::from_safe_string(include_str!("page.css").to_owned()),
         script => Value::from_safe_string(include_str!("page.js").to_owned()),

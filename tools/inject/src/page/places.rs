@@ -1,5 +1,6 @@
 //! The data of the map that has a row for each place, and a cell for each of its bits.
 
+use super::labels::PLACES;
 use super::tables::mix;
 use crate::framework::numbers::share;
 use crate::framework::outcome::{Counts, Sparse};
@@ -7,29 +8,26 @@ use crate::report::Report;
 use minijinja::{Value, context};
 use std::collections::{BTreeMap, BTreeSet};
 
-/// The group of the places whose first word no other place has.
-const OTHERS: &str = "others";
+/// The heading of the places that [`PLACES`] does not list, which are those of the processor level.
+const PROCESSOR: &str = "Processor and memory";
 
 /// The shares of faults with an effect, and of silent faults, at which a cell gets darker.
 const EFFECT_SHADES: [f64; 5] = [0.0, 0.01, 0.1, 0.5, 0.9];
 const SILENT_SHADES: [f64; 4] = [0.0, 0.01, 0.1, 0.5];
 
-/// A first word, and the names of the places that begin with it.
+/// A heading, and the places under it.
 type Group<'n> = (&'n str, Vec<&'n str>);
 
-/// Groups the names of places by their first word. [`OTHERS`] comes last.
-pub(super) fn groups<'n>(names: impl Iterator<Item = &'n String>) -> Vec<Group<'n>> {
-    let mut by_word: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for name in BTreeSet::from_iter(names) {
-        let word = name.split('.').next().unwrap_or(name);
-        by_word.entry(word).or_default().push(name);
+/// Sorts described places under their headings.
+pub(super) fn groups<'n>(places: impl Iterator<Item = &'n String>) -> Vec<Group<'n>> {
+    let mut rest = BTreeSet::from_iter(places.map(String::as_str));
+    let mut groups: Vec<Group> = Vec::new();
+    for (heading, labels) in PLACES {
+        let present = labels.iter().filter_map(|(place, _)| rest.take(place));
+        groups.push((heading, present.collect()));
     }
-    let (mut groups, single): (Vec<_>, Vec<_>) =
-        by_word.into_iter().partition(|(_, names)| names.len() > 1);
-    let others: Vec<&str> = single.into_iter().flat_map(|(_, names)| names).collect();
-    if !others.is_empty() {
-        groups.push((OTHERS, others));
-    }
+    groups.push((PROCESSOR, Vec::from_iter(rest)));
+    groups.retain(|(_, places)| !places.is_empty());
     groups
 }
 
@@ -47,8 +45,8 @@ pub(super) fn map(report: &Report, groups: &[Group]) -> Value {
         let bits = report.by_place_bit.get(*name).map(cells);
         context! { name, mix => mix(&counts), bits }
     };
-    let groups = groups.iter().map(|(word, names)| {
-        context! { word, places => Value::from_iter(names.iter().map(place)) }
+    let groups = groups.iter().map(|(heading, names)| {
+        context! { heading, places => Value::from_iter(names.iter().map(place)) }
     });
     context! {
         width,
@@ -86,12 +84,12 @@ mod tests {
     use super::*;
 
     #[test]
-    fn places_are_grouped_by_their_first_word() {
-        let names = ["arena", "arena.top", "fuel", "log.a", "log.b", "time"].map(String::from);
+    fn places_are_sorted_under_their_headings() {
+        let names = ["bytecode", "call stack", "rax", "registers"].map(String::from);
         let expected = [
-            ("arena", vec!["arena", "arena.top"]),
-            ("log", vec!["log.a", "log.b"]),
-            (OTHERS, vec!["fuel", "time"]),
+            ("Running handler", vec!["registers", "call stack"]),
+            ("Program", vec!["bytecode"]),
+            (PROCESSOR, vec!["rax"]),
         ];
         assert_eq!(groups(names.iter()), expected);
     }

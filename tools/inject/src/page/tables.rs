@@ -1,5 +1,6 @@
 //! The data of the tables that have a row for each source line, site or bit, and a cell for each report.
 
+use super::labels::STEPS;
 use crate::framework::outcome::{Counts, Outcome};
 use crate::report::Report;
 use crate::setup::workload::Workload;
@@ -32,6 +33,15 @@ pub(super) fn rows<K: Ord + Serialize>(reports: &[Report], table: Table<K>) -> V
     let keys = reports.iter().flat_map(|report| table(report).keys());
     let keys = BTreeSet::from_iter(keys).into_iter();
     keys.map(|key| row(reports, table, key)).collect()
+}
+
+/// A row for each step, in the order in which the machine takes them.
+pub(super) fn steps(reports: &[Report]) -> Value {
+    let table: Table<String> = |report| &report.by_site;
+    let keys = reports.iter().flat_map(|report| table(report).keys());
+    let position = |key: &str| STEPS.iter().position(|(step, _)| *step == key);
+    let keys = BTreeSet::from_iter(keys.map(|key| (position(key), key))).into_iter();
+    keys.map(|(_, key)| row(reports, table, key)).collect()
 }
 
 fn row<K: Ord + Serialize>(reports: &[Report], table: Table<K>, key: &K) -> Value {

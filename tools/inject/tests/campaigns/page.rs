@@ -234,6 +234,10 @@ fn the_page_needs_nothing_from_outside() {
 fn every_outcome_is_named_explained_and_counted() {
     let page = &pages()[1];
     for (index, outcome) in Outcome::ALL.iter().enumerate() {
+        if *outcome == Outcome::RuntimeError {
+            assert!(!page.contains(outcome.text()));
+            continue;
+        }
         assert!(page.contains(outcome.text()), "{outcome:?}");
         assert!(
             page.contains(&format!("o-{}", outcome.label())),
@@ -250,6 +254,32 @@ fn every_outcome_is_named_explained_and_counted() {
             "{outcome:?}"
         );
     }
+}
+
+#[test]
+fn steps_and_places_are_merged_into_described_rows() {
+    let table = |names: [&str; 2], masked| {
+        let counts = Counts {
+            masked,
+            ..Counts::default()
+        };
+        BTreeMap::from(names.map(|name| (name.to_owned(), counts)))
+    };
+    let report = Report {
+        by_site: table(["apply_a", "apply_b"], 111),
+        by_place: table(["log.unnoted_end", "log.page.word"], 222),
+        ..report("plain", counts())
+    };
+    let page = page(&workload(), &[report], COMMAND);
+    for (description, total) in [
+        ("committing changes to the state", 222),
+        ("uncommitted changes", 444),
+    ] {
+        let (_, rest) = page.split_once(&format!(">{description}</th>")).unwrap();
+        let (row, _) = rest.split_once("</tr>").unwrap();
+        assert!(row.contains(&format!(">{total}</td>")), "{row}");
+    }
+    assert!(!page.contains("apply_a") && !page.contains("unnoted_end"));
 }
 
 #[test]
