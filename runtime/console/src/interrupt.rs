@@ -45,6 +45,8 @@ pub fn stdin() -> io::Result<File> {
     let copy = std::os::fd::AsFd::as_fd(&io::stdin()).try_clone_to_owned();
     #[cfg(windows)]
     let copy = std::os::windows::io::AsHandle::as_handle(&io::stdin()).try_clone_to_owned();
+    #[cfg(not(any(unix, windows)))]
+    let copy: io::Result<File> = Err(io::ErrorKind::Unsupported.into());
     copy.map(File::from)
 }
 

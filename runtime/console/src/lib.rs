@@ -4,7 +4,6 @@
 
 pub mod exit;
 #[doc(hidden)]
-#[cfg(any(unix, windows))]
 pub mod interrupt;
 mod outlet;
 pub mod output;

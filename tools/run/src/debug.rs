@@ -13,7 +13,8 @@ pub fn print(values: &Values, names_process: bool) {
         .for_each(|line| say(format!("debug: {line}")));
 }
 
-pub(crate) fn lines(values: &Values, names_process: bool) -> Vec<String> {
+/// The lines that [`print()`] prints, without their prefix.
+pub fn lines(values: &Values, names_process: bool) -> Vec<String> {
     let line = |shown: &Shown| {
         let text = text(shown).unwrap_or_else(|| "a damaged value".to_owned());
         if names_process {

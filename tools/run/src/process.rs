@@ -278,6 +278,12 @@ impl<'p> dyn Process<'p> + 'p {
     }
 }
 
+/// Describes the first invariant of a process that does not hold, with the values of the state.
+#[doc(hidden)]
+pub fn violation<'p, M: Mode + 'p>(host: &mut Host<'p, M>) -> Result<Option<String>, Failure> {
+    (host as &mut dyn Process).violation()
+}
+
 /// A failure that ends the run.
 pub fn ended(place: &str, failure: &Failure) -> Failed {
     let code = match failure {
