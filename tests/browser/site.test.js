@@ -1,4 +1,5 @@
 const assert = require("node:assert/strict");
+const fs = require("node:fs");
 const { test } = require("node:test");
 const esbuild = require("esbuild");
 const { newPage, screenshot } = require("./chromium.js");
@@ -48,6 +49,22 @@ test("the site", async (t) => {
   await t.test("finds a section by its words", async () => {
     await page.goto(`${origin}?search=reliable+mailboxes`);
     assert.match(await page.locator("#mdbook-searchresults a").first().getAttribute("href"), /http\.html.*#reliable-mailboxes/);
+  });
+
+  await t.test("highlights pasc code, and keeps its text and the marks of a search", async () => {
+    const path = "examples/spending/spending.pasc";
+    await page.goto(`${origin}${path}.html?highlight=totals`);
+    const block = page.locator("code.language-pasc");
+    assert.equal(await block.textContent(), fs.readFileSync(path, "utf8"));
+    const expected = { keyword: ["message", "invariant", "expect"], title: ["Payment"], number: ["30d"], string: ['"report"'] };
+    for (const [kind, words] of Object.entries(expected)) {
+      const found = await block.locator(`.hljs-${kind}`).allTextContents();
+      for (const word of words) assert.ok(found.includes(word), `${word} is not a ${kind}`);
+    }
+    const colour = (locator) => locator.first().evaluate((node) => getComputedStyle(node).color);
+    assert.notEqual(await colour(block.locator(".hljs-keyword")), await colour(block));
+    assert.ok(await block.locator("mark").count());
+    await screenshot(page, "site-highlighting");
   });
 
   for (const [name, width] of Object.entries({ wide: 1440, narrow: 390 })) {

@@ -5,20 +5,18 @@ import { setDiagnostics } from "@codemirror/lint";
 import { EditorState } from "@codemirror/state";
 import { classHighlighter } from "@lezer/highlight";
 import { EditorView, basicSetup } from "codemirror";
+import { loadTokenizer } from "./grammar.js";
 
-const TOKENS = [
-  [/^\/\/.*/, "comment"],
-  [/^b?"(\\.|[^"\\])*"?|^b'(\\.|[^'\\])*'/, "string"],
-  [/^\d\w*/, "number"],
-  [/^[A-Z]\w*/, "typeName"],
-  [/^(use|param|const|record|enum|message|state|volatile|drop|timer|fn|proc|on|when|invariant|test|expect)(?= [^=])/, "keyword"],
-  [/^(let|var|if|else|for|while|break|continue|return|match|attempt|fail|assert)\b/, "keyword"],
-  [/^(send|reply|broadcast|set|cancel|and|or|not|in|true|false|none)\b/, "keyword"],
-  [/^\w+|^[^]/, null],
-];
+const tokenize = await loadTokenizer();
 
 const language = StreamLanguage.define({
-  token: (stream) => TOKENS.find(([pattern]) => stream.match(pattern))[1],
+  startState: () => ({}),
+  token(stream, state) {
+    if (stream.sol()) state.tokens = tokenize(stream.string, state);
+    const token = state.tokens.find(({ end }) => end > stream.pos);
+    stream.pos = token?.end ?? stream.string.length;
+    return token?.kind;
+  },
   languageData: { commentTokens: { line: "//" } },
 });
 
@@ -51,7 +49,8 @@ export class Editor {
   }
 
   markLine(number, message) {
-    const { from, to } = this.#view.state.doc.line(number);
+    const { doc } = this.#view.state;
+    const { from, to } = doc.line(Math.min(Math.max(number, 1), doc.lines));
     this.mark([{ file: this.path, from, to, severity: "error", message }]);
   }
 
