@@ -2,66 +2,26 @@ const assert = require("node:assert/strict");
 const { execFileSync } = require("node:child_process");
 const fs = require("node:fs");
 const { test } = require("node:test");
-const esbuild = require("esbuild");
-const { PASC, newPage, screenshot } = require("./chromium.js");
+const { PASC } = require("./chromium.js");
+const { SCREENS, openPlayground } = require("./playground.js");
 
-const WIDE = { width: 1440, height: 850 };
-const NARROW = { width: 390, height: 800 };
-const README_PROGRAM = fs.readFileSync("README.md", "utf8").match(/```pasc\n(.*?)```/s)[1];
+const COUNTER = fs.readFileSync("docs/first/counter.pasc", "utf8");
 
 const line = (type, body) => `${JSON.stringify({ from: "ann", type, body })}\n`;
 const program = (body) => `message Note { note: text }\nstate { last: text = "" }\non Note(m) { ${body} }`;
 
-test("the playground", async (t) => {
-  const server = await esbuild.context({});
-  t.after(() => server.dispose());
-  // The page is below the server's root, as in the manual, so an absolute URL would fail.
-  const { port } = await server.serve({ host: "127.0.0.1", port: 0, servedir: "target" });
-  const base = `http://127.0.0.1:${port}/playground/site/`;
-  const page = await newPage(t, WIDE);
-  const complaints = [];
-  page.on("pageerror", (error) => complaints.push(error.message));
-  page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
-  page.on("request", (request) => request.url().startsWith(base) || complaints.push(request.url()));
+for (const screen of SCREENS) test(`the playground on a ${screen} screen`, (t) => testPlayground(t, screen));
 
-  const idle = () => page.waitForSelector("body[aria-busy=false]");
-  const texts = (selector) => idle().then(() => page.locator(selector).allTextContents());
-  const text = async (selector) => (await texts(selector)).join("\n");
-  const json = (selector) => idle().then(() => page.locator(selector).evaluateAll((all) => all.map((it) => it.title).join("\n")));
-  const click = (selector) => idle().then(() => page.click(selector));
-  const flip = (copy, bit) => click(`[title^="copy ${copy}"][title$=" bit ${bit}"]`);
-  const read = (pane) => text(`#${pane} .cm-line`);
-  const write = async (pane, content) => {
-    await page.locator(`#${pane} .cm-content`).press("ControlOrMeta+a");
-    await page.evaluate((content) => {
-      const clipboardData = new DataTransfer();
-      clipboardData.setData("text/plain", content);
-      document.activeElement.dispatchEvent(new ClipboardEvent("paste", { clipboardData }));
-    }, content);
-  };
-  const change = async (pane, from, to) => write(pane, (await read(pane)).replace(from, to));
-  const navigate = async (action) => {
-    await page.evaluate(() => void (window.opened = new Promise((resolve) => addEventListener("hashchange", () => resolve()))));
-    await action();
-    await page.evaluate(() => window.opened);
-  };
-  const openExample = (name) => navigate(() => page.selectOption("#example", name));
-  const screenshots = async (name) => {
-    await idle();
-    for (const [label, size] of Object.entries({ narrow: NARROW, wide: WIDE })) {
-      await page.setViewportSize(size);
-      await screenshot(page, `playground-${name}-${label}`);
-      assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), size.width);
-    }
-  };
-  await page.goto(base);
+async function testPlayground(t, screen) {
+  const { page, complaints, texts, text, click, flip, read, write, change, navigate, openExample, assertFits } = await openPlayground(t, screen);
 
-  await t.test("it opens on the README's counter, with the inputs beside it", async () => {
-    assert.equal(await read("program"), README_PROGRAM);
+  await t.test("it opens on the counter, with the inputs beside or below it", async () => {
+    assert.equal(await read("program"), COUNTER);
     assert.deepEqual(await texts("#rows th"), ["1Increment { by: 2 } from ann", "2Increment { by: 3 } from ann"]);
     const [left, right] = await Promise.all(["#program", "#inputs"].map((it) => page.locator(it).boundingBox()));
-    assert.ok(left.y === right.y && left.x + left.width <= right.x);
-    await screenshots("opening");
+    assert.ok(screen === "wide" ? left.y === right.y && left.x + left.width <= right.x : left.y + left.height <= right.y);
+    assert.ok((await texts("#program .tok-keyword")).includes("reply"));
+    await assertFits("opening");
   });
 
   // For each lesson: what its task asks for, the hardened run's result for each input, and the plain run's wrong fields.
@@ -118,15 +78,15 @@ test("the playground", async (t) => {
       await assertSolvedBy(act);
       await click("#reset");
       await assertSolvedBy(() => click("#solve"));
-      await screenshots(id);
+      await assertFits(id);
     });
   }
 
   await t.test("a pasted program gets advice, and inputs that fit it", async () => {
-    await write("program", README_PROGRAM);
+    await write("program", COUNTER);
     assert.match(await text("#input-problem"), /^Line 1: .*no message `Order`.*Generate inputs/);
     assert.match(await text("#inputs .cm-lintRange-error"), /Order/);
-    await screenshots("pasted");
+    await assertFits("pasted");
     await click("#generate");
     assert.deepEqual(await texts("td.plain"), ["Count { total: 2 } to ann", "Count { total: 5 } to ann"]);
     assert.equal(await text("#input-problem"), "");
@@ -135,33 +95,17 @@ test("the playground", async (t) => {
   });
 
   await t.test("the lowest bit of a large number is marked, and so are missing and unexpected messages", async () => {
-    await write("program", README_PROGRAM.replace("= 0", "= 9000000000000000000"));
+    await write("program", COUNTER.replace("= 0", "= 9000000000000000000"));
     await flip("A", 0);
     await click("#run");
     assert.deepEqual(await texts("mark"), ["total: 9000000000000000006"]);
-    await write("program", README_PROGRAM.replace("(m)", "(m) when total != 3"));
+    await write("program", COUNTER.replace("(m)", "(m) when total != 3"));
     await flip("A", 0);
     assert.deepEqual(await texts(".plain :is(.unhandled, .missing)"), ["no handler matches", "not sent: Count { total: 5 } to ann"]);
     await change("program", "!= 3", "!= 2");
     await flip("A", 0);
     assert.equal(await text(".plain .wrong"), "unexpected: Count { total: 6 } to ann");
   });
-
-  const names = await texts("#example option:enabled");
-  assert.ok(names.length >= 13);
-  for (const name of names) {
-    await t.test(`${name} sends what \`pasc run\` sends, and accepts generated inputs`, async () => {
-      await openExample(name);
-      const args = ["run", `examples/${name}/${name}.pasc`, "--trace", `examples/${name}/trace.jsonl`];
-      const expected = execFileSync(PASC, args, { encoding: "utf8", stdio: "pipe" }).trimEnd();
-      assert.equal(await text("#problems"), "");
-      assert.equal(await json(".plain p:not(.unhandled)"), expected);
-      assert.equal(await json(".hardened p:not(.unhandled)"), expected);
-      await click("#generate");
-      assert.match(await text("#hardened-verdict"), /^Sent/);
-      assert.doesNotMatch(await text("td .error"), /^refused/m);
-    });
-  }
 
   await t.test("every word of a map is repaired, whatever it does to the plain run", async () => {
     await openExample("counter");
@@ -176,7 +120,7 @@ test("the playground", async (t) => {
     await page.check("#shows-bytecode");
     assert.match(await page.innerText("#bytecode"), /Increment/);
     await page.emulateMedia({ colorScheme: "dark" });
-    await screenshots("bytecode");
+    await assertFits("bytecode");
   });
 
   await t.test("mistakes are shown where they are", async () => {
@@ -208,6 +152,27 @@ test("the playground", async (t) => {
     await write("inputs", line("Note", { note: "once" }));
     assert.match(await text("#rows"), /runtime error.*instructions|Stopped after/);
   });
+
+  assert.deepEqual(complaints, []);
+}
+
+test("the playground's examples", async (t) => {
+  const { complaints, texts, text, json, click, openExample } = await openPlayground(t, "wide");
+  const names = await texts("#example option:enabled");
+  assert.ok(names.length >= 13);
+  for (const name of names) {
+    await t.test(`${name} sends what \`pasc run\` sends, and accepts generated inputs`, async () => {
+      await openExample(name);
+      const args = ["run", `examples/${name}/${name}.pasc`, "--trace", `examples/${name}/trace.jsonl`];
+      const expected = execFileSync(PASC, args, { encoding: "utf8", stdio: "pipe" }).trimEnd();
+      assert.equal(await text("#problems, #test-list .failed"), "");
+      assert.equal(await json(".plain p:not(.unhandled)"), expected);
+      assert.equal(await json(".hardened p:not(.unhandled)"), expected);
+      await click("#generate");
+      assert.match(await text("#hardened-verdict"), /^(Sent|An invariant)/);
+      assert.doesNotMatch(await text("td .error"), /^refused/m);
+    });
+  }
 
   assert.deepEqual(complaints, []);
 });

@@ -1,17 +1,17 @@
 // Prints the sources and traces of the examples as JSON, for the page.
+// Files keep their paths in the repository, because an example can use modules from another folder.
 const fs = require("node:fs");
 const path = require("node:path");
 
-const root = path.join(__dirname, "../../examples");
+process.chdir(path.join(__dirname, "../.."));
 // SimpleKV needs the Lua extension, which is written in C.
-const names = fs.readdirSync(root).filter((name) => name !== "simplekv");
+const names = fs.readdirSync("examples").filter((name) => name !== "simplekv");
+const examples = names.map((name) => ({ name, folder: fs.existsSync(`servers/${name}`) ? `servers/${name}` : `examples/${name}` }));
 const files = {};
-for (const name of names) {
-  const server = path.join(root, "../servers", name);
-  const folder = fs.existsSync(server) ? server : path.join(root, name);
+for (const { folder } of examples) {
   for (const file of fs.readdirSync(folder, { recursive: true })) {
     const isSource = /\w\.pasc$/.test(file) && !/^tests\/|_test\.pasc$/.test(file);
-    if (isSource || file === "trace.jsonl") files[`${name}/${file}`] = fs.readFileSync(path.join(folder, file), "utf8");
+    if (isSource || file === "trace.jsonl") files[`${folder}/${file}`] = fs.readFileSync(path.join(folder, file), "utf8");
   }
 }
-process.stdout.write(JSON.stringify({ names, files }));
+process.stdout.write(JSON.stringify({ examples, files }));

@@ -1,6 +1,8 @@
 //! Compiles the files of the page, and describes the result for its editor.
 
 use crate::sample;
+use crate::testing::{TestResult, run_tests};
+use pasc_lang::testing::{self, Extras};
 use pasc_lang::{Diagnostic, SourceFile};
 use pasc_vm::Program;
 use pasc_vm::program::disassemble::disassemble;
@@ -14,13 +16,16 @@ pub(crate) struct Sources {
     files: BTreeMap<String, String>,
 }
 
-#[derive(Serialize)]
+#[derive(Serialize, Default)]
 pub(crate) struct Build {
     #[serde(skip)]
     pub(crate) program: Option<Program>,
     bytecode: Option<String>,
     /// Inputs that fit the program.
     sample: Option<String>,
+    /// The names of the messages that have a handler.
+    messages: Vec<String>,
+    tests: Vec<TestResult>,
     /// The paths of the files that the program uses.
     modules: BTreeSet<String>,
     diagnostics: Vec<Marker>,
@@ -49,19 +54,52 @@ impl Sources {
         let read = |path: &str| self.files.get(path).cloned();
         let main = SourceFile::new(&self.main, read(&self.main).unwrap_or_default());
         let source = main.clone().with_used_files(|it| read(&main.path_of(it)));
-        let (program, diagnostics) = match pasc_lang::compile(&source) {
-            Ok(compiled) => (Some(compiled.program), compiled.warnings),
-            Err(diagnostics) => (None, diagnostics),
-        };
+        let build = Build::new(&source, self.address()).unwrap_or_else(|errors| Build {
+            diagnostics: markers(&errors, &source),
+            ..Build::default()
+        });
         let modules = source.modules.iter();
         Build {
-            bytecode: program.as_ref().map(disassemble),
-            sample: program.as_ref().map(sample::trace),
-            program,
             modules: modules.map(|file| main.path_of(&file.name)).collect(),
-            diagnostics: diagnostics.iter().map(|it| marker(it, &source)).collect(),
+            ..build
         }
     }
+}
+
+impl Build {
+    fn new(source: &SourceFile, own: &str) -> Result<Build, Vec<Diagnostic>> {
+        let mut compiled = pasc_lang::compile(source)?;
+        // The page lists the code that a server would run, which has no `debug` statements.
+        let bytecode = disassemble(&compiled.program);
+        let mut files = std::iter::once(source).chain(&source.modules);
+        if files.any(|file| file.text.contains("debug")) {
+            let extras = Extras {
+                debug: true,
+                ..Extras::default()
+            };
+            compiled = testing::compile(source, true, extras)?;
+        }
+        let program = compiled.program;
+        let messages = sample::handled_messages(&program).into_iter();
+        Ok(Build {
+            bytecode: Some(bytecode),
+            sample: Some(sample::trace(&program)),
+            messages: messages
+                .map(|message| program.types.name(message))
+                .collect(),
+            tests: run_tests(source, own)?,
+            diagnostics: markers(&compiled.warnings, source),
+            program: Some(program),
+            ..Build::default()
+        })
+    }
+}
+
+fn markers(diagnostics: &[Diagnostic], source: &SourceFile) -> Vec<Marker> {
+    diagnostics
+        .iter()
+        .map(|diagnostic| marker(diagnostic, source))
+        .collect()
 }
 
 fn marker(diagnostic: &Diagnostic, source: &SourceFile) -> Marker {

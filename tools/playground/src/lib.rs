@@ -6,9 +6,11 @@
 mod compile;
 #[cfg(target_family = "wasm")]
 mod exports;
+mod inputs;
 mod run;
 mod sample;
 mod state;
+mod testing;
 
 use compile::{Build, Sources};
 use serde::Deserialize;

@@ -1,8 +1,11 @@
 //! Runs a program on a trace as `pasc run` does, and flips a bit of its state on the way.
 
+use crate::inputs::Inputs;
 use crate::state::{Variable, variables};
+use crate::testing::debug_lines;
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Record, Whose, jsonl};
+use pasc_vm::extension::observer::{self, Values};
 use pasc_vm::process::{Failure, Location, Mode};
 use pasc_vm::{Lockstep, Options, Plain, Program};
 use serde::{Deserialize, Serialize};
@@ -14,6 +17,8 @@ const MAX_BYTES: usize = 1 << 20;
 #[derive(Deserialize)]
 pub(crate) struct Settings {
     trace: String,
+    /// If this is set, `trace` is CSV, and each row is this message.
+    message: Option<String>,
     mode: Protection,
     /// After how many inputs the bit flips. A run without a flip reports its state there.
     after: usize,
@@ -38,10 +43,15 @@ struct Flip {
 #[derive(Serialize, Default)]
 pub(crate) struct Report {
     inputs: usize,
+    /// The inputs, as lines of a trace.
+    trace: Vec<String>,
+    notes: Vec<String>,
     lines: Vec<Line>,
     state: Vec<Variable>,
     #[serde(skip)]
     bytes: usize,
+    #[serde(skip)]
+    checks_invariants: bool,
 }
 
 #[derive(Serialize)]
@@ -58,6 +68,8 @@ enum Kind {
     Output,
     Unhandled,
     Error,
+    Debug,
+    Invariant,
     Repair,
     Trap,
 }
@@ -72,8 +84,12 @@ impl Settings {
         }
     }
 
-    fn run_in<M: Mode>(&self, whose: Whose) -> Result<Report, String> {
-        let records = self.records(whose)?;
+    fn run_in<M: Mode + 'static>(&self, whose: Whose) -> Result<Report, String> {
+        let Inputs {
+            records,
+            lines,
+            notes,
+        } = self.inputs(whose)?;
         let options = &Options::reproducible(whose.own).sealed();
         let mut host = Host::<M>::start(Origin { whose, options }).map_err(|it| it.to_string())?;
         if self.mode == Protection::Repair {
@@ -81,12 +97,17 @@ impl Settings {
         }
         let mut report = Report {
             inputs: records.len(),
+            trace: lines,
+            notes,
+            // A check reads the state, so it would find a flipped bit earlier than a server does.
+            checks_invariants: self.flip.is_none(),
             ..Report::default()
         };
         let start = start_before(records.iter().find(|it| it.is_intact())).filter(|_| host.starts);
         let inputs = [start].into_iter().chain(records.into_iter().map(Some));
         for (input, record) in inputs.enumerate() {
             let mut result = record.map_or(Ok(()), |it| report.handle(input, &mut host, it));
+            result = result.and_then(|()| report.check_invariants(input, &mut host));
             if input == self.after.min(report.inputs) {
                 result = result.and_then(|()| self.intervene(&mut host, &mut report));
             }
@@ -104,13 +125,13 @@ impl Settings {
         Ok(report)
     }
 
-    fn records(&self, whose: Whose) -> Result<Vec<Record>, String> {
-        let (mut codec, mut records) = (jsonl::Codec::new(whose), Vec::new());
-        for (number, line) in (1..).zip(self.trace.lines()) {
-            let record = codec.read(line.as_bytes());
-            records.extend(record.map_err(|why| format!("trace.jsonl:{number}: {why}"))?);
+    fn inputs(&self, whose: Whose) -> Result<Inputs, String> {
+        match &self.message {
+            Some(message) => {
+                Inputs::from_csv(&self.trace, message, whose).map_err(|error| error.to_string())
+            }
+            None => Inputs::from_trace(&self.trace, whose),
         }
-        Ok(records)
     }
 
     fn intervene<M: Mode>(&self, host: &mut Host<M>, report: &mut Report) -> Result<(), Failure> {
@@ -138,8 +159,9 @@ impl Report {
         host: &mut Host<M>,
         record: Record,
     ) -> Result<(), Failure> {
-        let outcome = host.handle(&host.fired(record));
+        let (outcome, observed) = observer::collect(|| host.handle(&host.fired(record)));
         self.add_repairs(input, host);
+        self.add_debug(input, observed.values);
         match outcome? {
             Outcome::Done(frames) => {
                 for frame in frames {
@@ -151,6 +173,34 @@ impl Report {
             Outcome::Refused(why) => self.add(input, Kind::Error, format!("refused: {why}")),
             Outcome::Failed(error) => self.add(input, Kind::Error, error.to_string()),
         }
+        Ok(())
+    }
+
+    fn add_debug(&mut self, input: usize, values: Values) {
+        for line in debug_lines(values) {
+            self.add(input, Kind::Debug, line);
+        }
+    }
+
+    /// Reports only the first violation, because the state usually stays broken.
+    fn check_invariants<M: Mode + 'static>(
+        &mut self,
+        input: usize,
+        host: &mut Host<M>,
+    ) -> Result<(), Failure> {
+        if !self.checks_invariants {
+            return Ok(());
+        }
+        let (violation, observed) = observer::collect(|| pasc_run::process::violation(host));
+        self.add_debug(input, observed.values);
+        let text = match violation {
+            Ok(None) => return Ok(()),
+            Ok(Some(text)) => text,
+            Err(Failure::Error(error)) => format!("an invariant fails with {error}"),
+            Err(failure) => return Err(failure),
+        };
+        self.add(input, Kind::Invariant, pasc_traces::brief(&text));
+        self.checks_invariants = false;
         Ok(())
     }
 

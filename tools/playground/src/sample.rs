@@ -5,8 +5,8 @@ use pasc_vm::program::HandlerKind;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use pasc_vm::{Program, Value};
 
-/// A trace with every message that has a handler. Each occurs twice, so that a bit can flip in between.
-pub(crate) fn trace(program: &Program) -> String {
+/// The messages that have a handler.
+pub(crate) fn handled_messages(program: &Program) -> Vec<TypeId> {
     let mut messages = Vec::new();
     for handler in &program.handlers {
         if let HandlerKind::Message(id) = handler.kind
@@ -16,7 +16,14 @@ pub(crate) fn trace(program: &Program) -> String {
             messages.push(message);
         }
     }
-    let (types, mut trace) = (&program.types, String::new());
+    messages
+}
+
+/// A trace with every message that has a handler. Each occurs twice, so that a bit can flip in between.
+pub(crate) fn trace(program: &Program) -> String {
+    let messages = handled_messages(program);
+    let types = &program.types;
+    let mut trace = String::new();
     for number in [2, 3] {
         for &message in &messages {
             trace.push_str("{\"from\": \"ann\", \"type\": ");

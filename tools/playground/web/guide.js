@@ -19,6 +19,8 @@ export function showMenu() {
 
 export function showTask(project) {
   for (const [lesson, link] of links) link.ariaCurrent = lesson === project ? "page" : null;
+  const isListed = links.has(project) || [...byId("example").options].some(({ value }) => value === project.id);
+  if (!isListed) byId("example").append(new Option(project.title, project.id));
   byId("example").value = links.has(project) ? "" : project.id;
   byId("introduction").replaceChildren(...prose(project.introduction));
   byId("task").replaceChildren(...prose(project.task));

@@ -42,5 +42,7 @@ function verdict(lines, inputs, isInOrder, isFlipped) {
   if (trap) return ["trap", `Trapped ${when(trap)}. Nothing wrong was sent.`];
   if (repair) return ["repair", `Repaired ${when(repair)}. Every message is correct.`];
   if (isFlipped) return ["", "This flip changed no message. Try another bit, or an earlier input."];
+  const [violation] = ofKind(lines, "invariant");
+  if (violation) return ["wrong", `An invariant fails ${violation.input ? `after input ${violation.input}` : "at the start"}.`];
   return ["", `Sent ${count(ofKind(lines, "output").length, "message")} for ${count(inputs, "input")}.`];
 }

@@ -1,24 +1,67 @@
-// Everything that the page can open: the lessons and the examples. Each project has a folder, named after its id.
+// Everything that the page can open: the lessons, the examples and shared links. Each project has its own folder.
 
 import { lessons } from "../lessons/index.js";
+import { decode, encode, isShared } from "./link.js";
 
 const bundle = await (await fetch("examples.json")).json();
 
 const EXAMPLE_TASK = "Edit the program or its inputs, or click any bit under *Memory* to flip it.";
 
 const project = (fields) => ({
-  mainPath: `${fields.id}/${fields.name}.pasc`,
-  tracePath: `${fields.id}/trace.jsonl`,
+  mainPath: `${fields.folder ?? fields.id}/${fields.name}.pasc`,
+  tracePath: `${fields.folder ?? fields.id}/trace.jsonl`,
+  /** What precedes the paths that a link contains. */
+  root: "",
+  /** The message that rows of CSV become. */
+  message: "",
   after: 1,
   repairs: true,
   ...fields,
 });
 
 export const course = lessons.map(project);
-export const examples = bundle.names.map((name) => project({ id: name, name, after: 2, task: EXAMPLE_TASK }));
+export const examples = bundle.examples.map(({ name, folder }) => project({ id: name, name, folder, after: 2, task: EXAMPLE_TASK }));
 
 /** The texts by path, before any edit. */
 export const originals = bundle.files;
 for (const { mainPath, program, tracePath, trace } of course) Object.assign(originals, { [mainPath]: program, [tracePath]: trace });
 
-export const findProject = (id) => [...course, ...examples].find((it) => it.id === id) ?? course[0];
+/** The texts by path, as edited. */
+export const files = { ...originals };
+
+const shared = [];
+
+/** Resolves to the project that a fragment names or contains, or to `{ error }`. */
+export async function findProject(id) {
+  const known = [...course, ...examples, ...shared].find((project) => project.id === id);
+  if (known || !isShared(id)) return known ?? course[0];
+  const link = await decode(id);
+  return link.error ? link : addShared(id, link);
+}
+
+/** Each link gets a new folder, so it cannot replace a file that the visitor has edited. */
+function addShared(id, link) {
+  const number = shared.length + 1;
+  const root = `link-${number}/`;
+  for (const [path, text] of Object.entries({ ...link.files, "trace.jsonl": link.trace })) files[root + path] = originals[root + path] = text;
+  shared.push({
+    id,
+    title: `Shared link ${number}`,
+    introduction: "This program comes from a shared link. It runs only in your browser.",
+    task: EXAMPLE_TASK,
+    root,
+    mainPath: root + link.main,
+    tracePath: `${root}trace.jsonl`,
+    message: link.message,
+    after: link.after,
+    repairs: link.repairs,
+  });
+  return shared.at(-1);
+}
+
+/** Resolves to `{ fragment }` or `{ error }`. `modules` are the paths of the files that the program uses. */
+export function shareProject({ root, mainPath, tracePath, message }, modules, controls) {
+  const paths = [mainPath, ...modules].filter((path) => path.startsWith(root) && path in files);
+  const texts = Object.fromEntries(paths.map((path) => [path.slice(root.length), files[path]]));
+  return encode({ main: mainPath.slice(root.length), files: texts, trace: files[tracePath], message, ...controls });
+}

@@ -14,9 +14,8 @@ export function clearResults(reason) {
   byId("rows").replaceChildren(banner("note", reason));
 }
 
-/** `runs` holds a judged run for each mode. `flip` is null, or happened after the input `after`. */
-export function showResults(runs, trace, flip, after) {
-  const inputs = trace.split("\n").filter((line) => line.trim());
+/** `runs` holds a judged run for each mode, and `inputs` are lines of JSON. `flip` is null, or happened after the input `after`. */
+export function showResults(runs, inputs, flip, after) {
   const headings = inputs.slice(0, MOST_INPUTS).map((text, index) => [element("b", {}, index + 1), ...showMessage(text, "from")]);
   const isComplete = headings.length === inputs.length;
   const columns = MODES.map((mode) => column(mode, runs[mode].lines));
@@ -30,7 +29,7 @@ export function showResults(runs, trace, flip, after) {
   byId("rows").replaceChildren(...rows);
   for (const mode of MODES) showVerdict(mode, runs[mode].verdict);
 
-  const notable = byId("rows").querySelector(".wrong, .missing, .repair, .trap")?.closest("tr");
+  const notable = byId("rows").querySelector(".wrong, .missing, .repair, .trap, .invariant")?.closest("tr");
   byId("runs").scrollTop = notable ? notable.offsetTop - byId("runs").clientHeight / 2 : 0;
 }
 

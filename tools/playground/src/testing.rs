@@ -1,0 +1,63 @@
+//! Runs the tests in a program's main file, with the runner of `pasc test`.
+
+use pasc_host::config::ModeName;
+use pasc_lang::testing::{Extras, Script, compile_tests};
+use pasc_lang::{Diagnostic, SourceFile};
+use pasc_run::test::run_script;
+use pasc_vm::extension::observer::{self, Values};
+use serde::Serialize;
+
+/// The most values of `debug` that the page shows for one input or test.
+const MAX_DEBUG_VALUES: usize = 100;
+
+#[derive(Serialize)]
+pub(crate) struct TestResult {
+    name: String,
+    failure: Option<TestFailure>,
+    debug: Vec<String>,
+}
+
+#[derive(Serialize)]
+struct TestFailure {
+    line: u32,
+    text: String,
+}
+
+pub(crate) fn run_tests(
+    source: &SourceFile,
+    own: &str,
+) -> Result<Vec<TestResult>, Vec<Diagnostic>> {
+    // Tests need a build of their own, which takes seconds for the largest examples.
+    if !source.text.contains("test") {
+        return Ok(Vec::new());
+    }
+    let extras = Extras {
+        debug: true,
+        sides: true,
+        ..Extras::default()
+    };
+    let tested = compile_tests(source, true, extras)?;
+    let run = |test: &Script| {
+        let ((_, failed), observed) =
+            observer::collect(|| run_script(&tested.program, test, own, &[ModeName::Lockstep]));
+        TestResult {
+            name: test.case.name.clone(),
+            failure: failed.map(|failed| TestFailure {
+                line: failed.line,
+                text: failed.text,
+            }),
+            debug: debug_lines(observed.values),
+        }
+    };
+    Ok(tested.tests.iter().map(run).collect())
+}
+
+pub(crate) fn debug_lines(mut values: Values) -> Vec<String> {
+    values.left_out += values.shown.len().saturating_sub(MAX_DEBUG_VALUES);
+    values.shown.truncate(MAX_DEBUG_VALUES);
+    let lines = pasc_run::debug::lines(&values, false);
+    lines
+        .iter()
+        .map(|line| format!("debug: {}", pasc_traces::brief(line)))
+        .collect()
+}
