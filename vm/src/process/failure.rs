@@ -29,7 +29,8 @@ impl RuntimeError {
     /// A CRC of its text, and of the ordinal of the input that has failed. See [`Process::error_checksum`].
     #[doc(hidden)]
     pub fn checksum_of(text: &[u8], ordinal: u64) -> u32 {
-        crate::base::crc::crc32(&[&ordinal.to_le_bytes(), text].concat())
+        // The label keeps a record or frame, which has a CRC of its own, from passing as an error.
+        crate::base::crc::crc32(&[b"error".as_slice(), &ordinal.to_le_bytes(), text].concat())
     }
 
     fn checksum(&self, ordinal: u64) -> u32 {

@@ -139,8 +139,22 @@ impl<'s> Subject<'s> {
         }
         let (copy, registers) = placed?;
         let table = self.server.places.extents;
-        let happened = change(&copy, registers, fault, table).map_err(failed)?;
+        let fault = self.within_model(&copy, *fault).map_err(failed)?;
+        let happened = change(&copy, registers, &fault, table).map_err(failed)?;
         Ok(happened.then_some(copy))
+    }
+
+    /// The same damage to both copies is outside the fault model. A fault that would repeat the old damage in the other copy flips the
+    /// bit next to it, as it does in the virtual machine.
+    fn within_model(&self, copy: &Tracee, mut fault: Fault) -> Result<Fault, Errno> {
+        let twin = self.server.places.twin_of_damage;
+        if let Place::Memory(address) = fault.place
+            && copy.word(twin)? == address
+            && copy.word(twin + 8)? == u64::from(fault.bit)
+        {
+            fault.bit ^= 1;
+        }
+        Ok(fault)
     }
 
     /// A copy of the process that stands where the fault is to happen, and its registers.

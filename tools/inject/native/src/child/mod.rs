@@ -46,6 +46,8 @@ static SKIP: [AtomicU64; MAX_INPUTS / 64] = [const { AtomicU64::new(0) }; MAX_IN
 static COPIES: AtomicU64 = AtomicU64::new(0);
 /// Where the parts of the lanes lie, two addresses and the bytes each. For the tracer.
 static EXTENTS: [AtomicU64; 3 * MAX_EXTENTS] = [const { AtomicU64::new(0) }; 3 * MAX_EXTENTS];
+/// See [`Places::twin_of_damage`].
+static TWIN_OF_DAMAGE: [AtomicU64; 2] = [const { AtomicU64::new(0) }; 2];
 
 /// The number of the event that happens, or happened last.
 static LABEL: Number = Number::new(0);
@@ -206,6 +208,7 @@ fn run(given: Given, mut subject: Box<dyn Subject>) -> Result<(), ()> {
         copies: COPIES.as_ptr() as usize as u64,
         extents: EXTENTS.as_ptr() as usize as u64,
         starts: STARTS.as_ptr() as usize as u64,
+        twin_of_damage: TWIN_OF_DAMAGE.as_ptr() as usize as u64,
     };
     note(&Entry::Hello(places, Digest::of_each(&subject.words())));
     EVENTS.hold(given.events);
@@ -252,9 +255,14 @@ fn before() -> Result<bool, ()> {
     let [frames, records] = lengths();
     STARTS[0].set(frames);
     STARTS[1].set(records);
+    let damage = EVENTS.with(|events| match events.get(label()) {
+        Some(Event::Input(input)) => input.old_damage,
+        _ => None,
+    })?;
     SUBJECT.with(|subject| {
         subject.prepare();
         show_extents(&subject.extents());
+        show_twin_of_damage(damage, &subject.words());
     })?;
     EVENTS.with(|events| label() < events.len())
 }
@@ -283,6 +291,16 @@ fn show_extents(extents: &[[u64; 3]]) {
     let words = extents.iter().flatten().chain(std::iter::repeat(&0));
     for (place, word) in EXTENTS.iter().zip(words) {
         place.store(*word, Ordering::Relaxed);
+    }
+}
+
+fn show_twin_of_damage(damage: Option<(usize, usize, bool, u32)>, copies: &[&[u64]]) {
+    let twin = damage.and_then(|(copy, word, in_checksum, bit)| {
+        let word = copies.get(copy ^ 1)?.get(word).filter(|_| !in_checksum)?;
+        Some([std::ptr::from_ref(word).addr() as u64, u64::from(bit % 64)])
+    });
+    for (place, word) in TWIN_OF_DAMAGE.iter().zip(twin.unwrap_or_default()) {
+        place.store(word, Ordering::Relaxed);
     }
 }
 

@@ -79,6 +79,8 @@ pub(crate) struct Places {
     pub(crate) extents: u64,
     /// Where the outputs of the event begin in the files of frames and records, a word each.
     pub(crate) starts: u64,
+    /// Two words: the address and the bit that would repeat the event's old damage in the other copy. The address is 0 without such damage.
+    pub(crate) twin_of_damage: u64,
 }
 
 /// What became of an input. Texts are bytes, for a fault can make them no text.
