@@ -46,7 +46,7 @@ SHORT = {
         f"{ZOOKEEPER}/kazoo_suite.py --attempts 3 -- -k 'TestClientTransactions or TestSSLClient or TestAuthentication or KazooQueue'"
     ],
     "migration": [f"{ZOOKEEPER}/migration.py --rounds 1", f"{ZOOKEEPER}/conversions.py --flips 10"],
-    "redis": [f"{SIMPLEKV}/scripts.py", f"{SIMPLEKV}/compare.py --each 100 --seed 1"],
+    "redis": [f"{SIMPLEKV}/scripts.py", f"{SIMPLEKV}/binary.py", f"{SIMPLEKV}/compare.py --each 100 --seed 1"],
     "compare": [f"{ZOOKEEPER}/compare.py --requests 3000", f"{SIMPLEKV}/complexity.py", f"{ZOOKEEPER}/identities.py"],
     "moving": [
         f"{SIMPLEKV}/moving.py --keys 2000",

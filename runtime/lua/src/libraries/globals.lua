@@ -60,7 +60,7 @@ function setmetatable(table, ...)
     return raw_setmetatable(table, ...)
 end
 
-redis, cjson, cmsgpack, bit, _G = guard(redis), guard(cjson), guard(cmsgpack), guard(bit), guard(globals)
+redis, cjson, cmsgpack, bit, struct, _G = guard(redis), guard(cjson), guard(cmsgpack), guard(bit), guard(struct), guard(globals)
 setfenv(0, _G)
 
 return raw_setmetatable(globals, {

@@ -5,18 +5,20 @@ mod bit;
 mod json;
 mod msgpack;
 mod redis;
+mod structs;
 
 use crate::sandbox::{Function, Lua};
 
 type Library = &'static [(&'static str, Function)];
 
-const ALL: [(&str, Library); 6] = [
+const ALL: [(&str, Library); 7] = [
     ("_G", base::GLOBALS),
     ("math", base::MATH),
     ("bit", bit::LIBRARY),
     ("cjson", json::LIBRARY),
     ("cmsgpack", msgpack::LIBRARY),
     ("redis", redis::LIBRARY),
+    ("struct", structs::LIBRARY),
 ];
 
 /// Pushes a table of all libraries, for `globals.lua`.

@@ -172,6 +172,12 @@ impl Lua {
         unsafe { ffi::lua_toboolean(self.state, index) != 0 }
     }
 
+    /// Whether it is a number, or a string that converts to one.
+    pub(crate) fn is_number(&self, index: i32) -> bool {
+        // SAFETY: `state` is live, and this only reads its stack.
+        unsafe { ffi::lua_isnumber(self.state, index) != 0 }
+    }
+
     pub(crate) fn number(&self, index: i32) -> f64 {
         // SAFETY: `state` is live, and this only reads its stack.
         unsafe { ffi::lua_tonumber(self.state, index) }
@@ -206,6 +212,15 @@ impl Lua {
         // SAFETY: `state` is live, Lua checks the argument, and the length may be null.
         unsafe { ffi::luaL_checklstring(self.state, index, ptr::null_mut()) };
         self.bytes(index)
+    }
+
+    /// Raises Lua's usual error for a bad argument.
+    pub(crate) fn reject_argument(&self, index: i32, reason: Arguments) -> ! {
+        let mut text = [0; 128];
+        format(reason, &mut text[..127]);
+        // SAFETY: `state` is live, and the last byte of the text is still zero.
+        unsafe { ffi::luaL_argerror(self.state, index, text.as_ptr().cast()) };
+        unreachable!("an error of Lua does not return")
     }
 
     // ---- pushing values
