@@ -2,6 +2,7 @@
 """What happens around a service in production: changed files and names, limits on memory and connections, a proxy, and rollouts."""
 
 import contextlib
+import http.client
 import json
 import os
 import signal
@@ -193,6 +194,40 @@ for id, path in [(1, ""), (2, ""), (2, "/nowhere")]:
         assert ran.stdout.split() == ["PascReplyCreated", "PascReplyMissing", "PascProblem"], ran
 
 
+def avoided_by_nginx():
+    """The third entry is frozen, or has no quorum. Callers give up before that member or nginx would."""
+    members, others = service(COUNTER, 2), service(COUNTER, 2)
+    with serving(members + others):
+        others[1].kill()
+        for spoil in (lambda: wait_for("the loss of the quorum", lambda: not others[0].metric("ready")), others[0].pause):
+            spoil()
+            port = free_ports()
+            nginx = proxy(port, [*members, others[0]], {"fail_timeout=30s": "fail_timeout=600s"})
+            with serving([nginx]):
+                assert_is_avoided(nginx, port, others[0])
+        others[0].resume()
+
+
+def assert_is_avoided(nginx, port, member):
+    def add():
+        with contextlib.suppress(OSError), contextlib.closing(http.client.HTTPConnection("127.0.0.1", port, timeout=2)) as connection:
+            connection.request("POST", "/Add", '{"by": 1}', {"Authorization": f"Bearer {token('ann')}"})
+            return connection.getresponse().status == 200
+
+    def has_failed():
+        add()
+        return member.address in nginx.log()
+
+    wait_for("nginx to count a failure", has_failed)
+    calls = nginx.directory / "calls"
+    wait_for("a call through nginx", add)
+    before = len(calls.read_text())
+    for _ in range(30):
+        wait_for("a call through nginx", add)
+    assert member.address not in calls.read_text()[before:]
+    assert "," not in calls.read_text(), "a POST went to two members"
+
+
 def frozen_behind_nginx():
     members, port, pause = service(COUNTER, 3), free_ports(), 6
     nginx = proxy(port, members, {"fail_timeout=30s": f"fail_timeout={pause}s", "proxy_read_timeout 15s": "proxy_read_timeout 3s"})
@@ -263,7 +298,7 @@ def package_upgrade():
 
 def main():
     every = (changed_files, changed_zoo_cfg, old_address, memory_limits, idle_connections, refused_certificate, generated_client)
-    scenarios = chosen_scenarios(__doc__, *every, unusable_credentials, frozen_behind_nginx, rollouts, package_upgrade)
+    scenarios = chosen_scenarios(__doc__, *every, unusable_credentials, frozen_behind_nginx, avoided_by_nginx, rollouts, package_upgrade)
     isolate()
     for name, scenario in scenarios.items():
         print(name, flush=True)

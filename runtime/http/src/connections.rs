@@ -13,7 +13,6 @@ use pasc_host::guard::Damaged;
 use pasc_node::{Claim, ClientChain, ServerTls, is_descriptor_lost};
 use socket2::SockRef;
 use std::cell::{Cell, RefCell};
-use std::convert::Infallible;
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
 use std::time::Duration;
@@ -184,7 +183,7 @@ async fn serve(
             let now = Instant::now();
             deadline.set(Some(now + IDLE_TIME));
             idle_since.set(Some(now));
-            Ok::<_, Infallible>(response)
+            response
         }
     });
     let connection = http1::Builder::new()

@@ -5,6 +5,7 @@
 //! `docs/reference/http.md` describes what clients see.
 
 mod access;
+mod body;
 mod catalog;
 mod connections;
 mod digest;
@@ -34,7 +35,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 use tokens::Tokens;
-use tokio::sync::{Semaphore, mpsc};
+use tokio::sync::mpsc;
 
 #[doc(hidden)]
 pub use sites::Sites;
@@ -191,7 +192,7 @@ impl Server {
                 health,
                 failures: Default::default(),
                 service: settings.service.clone(),
-                room: Semaphore::new(routes::MAX_BUFFERED_BYTES),
+                room: body::Room::new(),
                 gateway: Gateway::new(settings),
             });
             tokio::task::LocalSet::new().block_on(&runtime, async {

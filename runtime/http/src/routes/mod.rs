@@ -3,6 +3,7 @@
 mod mailbox;
 
 use crate::access::{self, Access, Name};
+use crate::body::Room;
 use crate::catalog::{Catalog, Request};
 use crate::digest::{self, Algorithm};
 use crate::failures::Failures;
@@ -12,24 +13,16 @@ use crate::metrics::Metrics;
 use crate::openapi::{MAX_KEY_BYTES, MAX_WAIT_SECONDS};
 use crate::problem::{Page, Problem};
 use crate::{openapi, render};
-use http_body_util::{BodyExt, Collected, Full, LengthLimitError, Limited};
-use hyper::body::{Body, Bytes, Incoming};
+use http_body_util::Full;
+use hyper::body::{Bytes, Incoming};
 use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::{Damaged, both};
 use pasc_service::calls::{Answer, Outcome};
 use std::sync::Arc;
-use std::time::Duration;
-use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, timeout};
-
-/// The large bodies of all requests together. Further ones wait.
-pub(crate) const MAX_BUFFERED_BYTES: usize = 64 << 20;
-/// Bodies up to this size never wait.
-const SMALL_BODY_BYTES: u64 = 16 << 10;
-const MAX_BODY_BYTES: u64 = 1 << 20;
-const BODY_TIME: Duration = Duration::from_secs(30);
+use std::sync::atomic::Ordering;
+use tokio::time::Instant;
 
 /// What all connections share.
 pub(crate) struct Front {
@@ -39,8 +32,7 @@ pub(crate) struct Front {
     pub(crate) metrics: Metrics,
     pub(crate) health: Arc<Health>,
     pub(crate) failures: Failures,
-    /// A permit for each byte of [`MAX_BUFFERED_BYTES`].
-    pub(crate) room: Semaphore,
+    pub(crate) room: Room,
 }
 
 /// A page with its `Content-Digest`.
@@ -52,18 +44,22 @@ fn seal(page: Page, algorithm: Option<Algorithm>) -> Sealed {
 }
 
 impl Front {
-    /// `certified` is the name in the client's certificate, and `is_waiting` says whether the client is still there.
+    /// `certified` is the name in the client's certificate, and `is_waiting` says whether the client is still there. An error
+    /// closes the connection without a response.
     pub(crate) async fn respond(
         &self,
         request: hyper::Request<Incoming>,
         certified: Result<Option<Name>, Problem>,
         is_waiting: &dyn Fn() -> bool,
-    ) -> Response<Full<Bytes>> {
+    ) -> std::io::Result<Response<Full<Bytes>>> {
         let (head, body) = request.into_parts();
         let routed = self.route(&head, body, certified, is_waiting).await;
         let (page, digest) =
             routed.unwrap_or_else(|it| seal(it.into(), digest::wanted(&head.headers)));
         self.metrics.count(page.status);
+        if self.must_hang_up(&head.headers, &page) {
+            return Err(std::io::ErrorKind::ConnectionAborted.into());
+        }
         let content_type = match page.status {
             StatusCode::NO_CONTENT => None,
             _ if !page.is_problem => Some((CONTENT_TYPE, "application/json")),
@@ -86,7 +82,17 @@ impl Front {
         if let Some(Ok(digest)) = digest.map(HeaderValue::try_from) {
             headers.insert(&digest::HEADER, digest);
         }
-        response
+        Ok(response)
+    }
+
+    /// nginx holds a 503 against a member only if it may resend the request, so never for a POST. It does count a closed connection.
+    fn must_hang_up(&self, headers: &HeaderMap, page: &Page) -> bool {
+        page.is_problem
+            && page.status == StatusCode::SERVICE_UNAVAILABLE
+            && !self.health.is_answered.load(Ordering::SeqCst)
+            && headers
+                .get("pasc-unready")
+                .is_some_and(|value| value == "close")
     }
 
     async fn route(
@@ -159,53 +165,16 @@ impl Front {
         access::check_is_json(&head.headers)?;
         access::check_codings(&head.headers)?;
         let key = idempotency_key(&head.headers)?;
-        let (whole, _room) = self.read_body(body).await?;
-        let (trailers, name) = (
-            whole.trailers().cloned(),
-            caller.unwrap_or_else(access::anonymous),
-        );
+        let body = self.room.read(body).await?;
+        let name = caller.unwrap_or_else(access::anonymous);
         let request = Request {
             route,
             caller: name.unchecked(),
             key,
-            body: &whole.to_bytes(),
+            body: &body.bytes,
         };
-        self.call(head, trailers.as_ref(), request, &name, catalogs)
+        self.call(head, body.trailers.as_ref(), request, &name, catalogs)
             .await
-    }
-
-    async fn read_body(
-        &self,
-        body: Incoming,
-    ) -> Result<(Collected<Bytes>, Option<SemaphorePermit<'_>>), Problem> {
-        let too_large =
-            || Problem::too_large(format!("body: it has more than {MAX_BODY_BYTES} bytes"));
-        let room = match body.size_hint().exact().unwrap_or(MAX_BODY_BYTES) {
-            size if size > MAX_BODY_BYTES => return Err(too_large()),
-            size if size > SMALL_BODY_BYTES => {
-                let room = timeout(CALL_TIME, self.room.acquire_many(size as u32)).await;
-                room.map_err(|_| Problem::busy())?.ok()
-            }
-            _ => None,
-        };
-        match timeout(
-            BODY_TIME,
-            Limited::new(body, MAX_BODY_BYTES as usize).collect(),
-        )
-        .await
-        {
-            Ok(Ok(whole)) => Ok((whole, room)),
-            Ok(Err(error)) if error.is::<LengthLimitError>() => Err(too_large()),
-            Ok(Err(error)) => Err(Problem::invalid(format!("body: {error}"))),
-            Err(_) => {
-                let detail = format!("body: it did not arrive within {BODY_TIME:?}");
-                Err(Problem::new(
-                    StatusCode::REQUEST_TIMEOUT,
-                    "too-slow",
-                    detail,
-                ))
-            }
-        }
     }
 
     async fn call(

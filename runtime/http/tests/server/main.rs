@@ -371,3 +371,26 @@ fn an_idle_server_does_not_excuse_a_thread_that_waits_for_a_lock_for_good() {
     let wanted = "the thread `waiter` slept for 10 s although it had work";
     assert_eq!(VERDICT.get().map(String::as_str), Some(wanted));
 }
+
+#[test]
+fn uploads_that_stall_take_no_room_for_what_they_have_not_sent() {
+    use std::io::{Read, Write};
+    let shop = shop();
+    let stall = |length: &str| {
+        let mut stream = std::net::TcpStream::connect(shop.address).unwrap();
+        let head = format!(
+            "POST /Ping HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n{length}\r\n\r\n"
+        );
+        stream.write_all(head.as_bytes()).unwrap();
+        // The server sends this once it reads the body.
+        let mut status = [0; 12];
+        stream.read_exact(&mut status).unwrap();
+        assert_eq!(&status, b"HTTP/1.1 100");
+        stream
+    };
+    for length in ["Transfer-Encoding: chunked", "Content-Length: 1048576"] {
+        let _stalled = [length; 70].map(stall);
+        let large = format!("{{{}}}", " ".repeat(1_000_000));
+        assert_eq!(shop.request("POST /Order", &[], &large).status, 200);
+    }
+}

@@ -123,7 +123,7 @@ impl Gateway {
 }
 
 pub(crate) struct Service {
-    address: SocketAddr,
+    pub(crate) address: SocketAddr,
     pub(crate) gateway: Arc<Mutex<Gateway>>,
 }
 
