@@ -26,7 +26,11 @@ groups:
           summary: "{{ $labels.instance }} cannot serve. Its /ready says why."
           runbook: docs/operating/recovery.md#a-member-is-not-ready
       - alert: PascCorruption
-        expr: increase(pasc_corruptions_total[1h]) > 0
+        # A start from outside resets the counter, and may find damage before the first scrape.
+        expr: >-
+          increase(pasc_corruptions_total[1h]) > 0 or pasc_corruptions_total > 0
+          and on (job, instance) pasc_uptime_seconds < 3600
+          and on (job, instance) sum by (job, instance) (pasc_restarts_total) == 0
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} has found corruption ({{ $labels.place }}). Check its hardware."

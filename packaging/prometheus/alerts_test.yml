@@ -42,6 +42,21 @@ tests:
             exp_annotations:
               summary: "zk1 has found corruption (memory). Check its hardware."
               runbook: docs/operating/recovery.md#corruption-and-faulty-hardware
+  # A node is started again after an earlier repair, and at once finds another damaged file.
+  - input_series:
+      - { series: 'pasc_corruptions_total{job="pasc", instance="zk1", place="disk"}', values: 1x10 }
+      - { series: 'pasc_uptime_seconds{job="pasc", instance="zk1"}', values: 9000+60x4 10+60x5 }
+      - { series: 'pasc_restarts_total{job="pasc", instance="zk1", cause="trap"}', values: 0x10 }
+    interval: 1m
+    alert_rule_test:
+      - { eval_time: 4m, alertname: PascCorruption, exp_alerts: [] }
+      - eval_time: 6m
+        alertname: PascCorruption
+        exp_alerts:
+          - exp_labels: { job: pasc, instance: zk1, place: disk, severity: critical }
+            exp_annotations:
+              summary: "zk1 has found corruption (disk). Check its hardware."
+              runbook: docs/operating/recovery.md#corruption-and-faulty-hardware
   # A lack of memory does not blame the hardware.
   - input_series:
       - { series: 'pasc_restarts_total{job="pasc", instance="zk1", cause="memory"}', values: 0x4 1x5 }

@@ -148,6 +148,23 @@ fn the_runtime_does_not_depend_on_the_tools() {
     }
 }
 
+#[test]
+fn an_embedding_application_builds_no_tls_and_no_metrics() {
+    let tree = std::process::Command::new(env!("CARGO"))
+        .args(
+            "tree --locked -p pasc-embed --features macros --edges no-dev --prefix none".split(' '),
+        )
+        .current_dir(root())
+        .output()
+        .unwrap();
+    let tree = String::from_utf8(tree.stdout).unwrap();
+    let names = BTreeSet::from_iter(tree.lines().filter_map(|line| line.split(' ').next()));
+    assert!(names.contains("pasc-node"), "{tree}");
+    for unwanted in ["cc", "prometheus", "rustls", "x509-parser"] {
+        assert!(!names.contains(unwanted), "{unwanted}");
+    }
+}
+
 /// The simulator's judge sees only events, and those have no `String` for a line of a log.
 #[test]
 fn the_judge_reaches_neither_the_world_nor_a_log() {

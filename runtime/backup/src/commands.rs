@@ -27,7 +27,7 @@ pub fn take(
 ) -> Result<Checked, Failed> {
     let problem = match environment.locate(file).metadata() {
         Ok(found) if !found.is_file => "a backup must be a regular file",
-        Ok(_) if !replaces => "the file exists; add `--check` to check it, or `--replace`",
+        Ok(_) if !replaces => "the file exists; add `--verify` to check it, or `--replace`",
         _ if file == Path::new("-") => "a backup cannot be written to stdout",
         _ => return take.run_in(environment, file),
     };

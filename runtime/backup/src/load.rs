@@ -9,11 +9,12 @@ use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_core::recovery::{Error, Offline, saved_contents};
 use pasc_core::system::System;
-use pasc_host::compact::{Lost, Origin};
+use pasc_host::compact::{Lost, Origin, snapshot_name};
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
+use pasc_host::disk::Disk;
 use pasc_host::members::Member;
-use pasc_service::{Version, module};
+use pasc_service::{Version, mail, module};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Outputs;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
@@ -121,7 +122,7 @@ fn stored_version(saved: &Saved, address: &str) -> Result<Option<Version>, Error
         // Only the program that wrote a snapshot of format 1 can read it.
         Err(Error::Files(Lost::Process(_, RecoverError::Data(RecoveryError::Version)))) => {
             say(format!(
-                "warning: only the checksums of `{address}` are verified, because its snapshot has another format; `pasc backup --check` loads it"
+                "warning: only the checksums of `{address}` are verified, because its snapshot has another format; `pasc backup --verify` loads it"
             ));
             return Ok(None);
         }
@@ -141,10 +142,22 @@ pub(crate) fn load_heirs(
     heirs: &[(&str, Origin)],
 ) -> Result<(Offline, String), Error> {
     let (files, node) = (&saved.files, &saved.part.node);
+    let heirs = &with_mail(saved, heirs)?;
     match saved.salvages {
         true => Offline::salvage(system, files, node, heirs),
         false => Ok((Offline::load(system, files, node, heirs)?, String::new())),
     }
+}
+
+/// Adds the mail process of an embedded program, which no cluster file names.
+fn with_mail<'h>(saved: &Saved, heirs: &[(&'h str, Origin)]) -> io::Result<Vec<(&'h str, Origin)>> {
+    let mut all = heirs.to_vec();
+    if let [(mail::PROGRAM_ADDRESS, program)] = heirs
+        && saved.files.list()?.contains(&snapshot_name(mail::ADDRESS))
+    {
+        all.push((mail::ADDRESS, mail::origin(program.mode)?));
+    }
+    Ok(all)
 }
 
 /// The process of this kind that has this address, or else any other.

@@ -7,7 +7,9 @@ use crate::convert::{Direction, Messages};
 use crate::error::Error;
 use crate::events::Event;
 use crate::lock;
-use crate::program::{ADDRESS, Program};
+use crate::program::Program;
+use crate::rejection::{Outcome, Rejection};
+use pasc_host::embedded::{MAIL_ADDRESS, PROGRAM_ADDRESS};
 use pasc_host::guard::{Damaged, twice};
 use pasc_vm::frame::{self, Frame, Header};
 use serde::Serialize;
@@ -61,7 +63,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         number: u64,
         request: &Request,
     ) -> Result<Vec<u8>, Error> {
-        if sender == ADDRESS || sender.starts_with('#') {
+        if [PROGRAM_ADDRESS, MAIL_ADDRESS].contains(&sender) || sender.starts_with('#') {
             return Err(mismatch(format!("the address `{sender}` is reserved")));
         }
         self.convert(|schema| {
@@ -72,7 +74,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
                 incarnation: 0,
                 number,
                 sender: sender.as_bytes(),
-                destination: ADDRESS.as_bytes(),
+                destination: PROGRAM_ADDRESS.as_bytes(),
             };
             frame::build(&header, &body).map_err(mismatch)
         })
@@ -84,8 +86,20 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
             let message = schema.replies.decode(&schema.program, &frame);
             Ok(Event {
                 to: frame.destination.to_owned(),
+                id: (frame.sender == MAIL_ADDRESS).then_some(frame.number),
                 message: message.map_err(|misfit| Error::UnexpectedReply(misfit.to_string()))?,
             })
+        })
+    }
+
+    pub(crate) fn decode_reply(
+        &self,
+        outcome: Outcome,
+    ) -> Result<Result<Option<Reply>, Rejection>, Error> {
+        Ok(match outcome {
+            Ok(Some(frame)) => Ok(Some(self.decode(&frame)?.message)),
+            Ok(None) => Ok(None),
+            Err(rejection) => Err(rejection),
         })
     }
 

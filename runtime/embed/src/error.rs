@@ -10,7 +10,8 @@ pub enum Error {
     Start(String),
     /// A Rust type or a request does not fit the program. The state is unchanged.
     Mismatch(String),
-    /// No handler accepted the request, or its handler failed. The state is unchanged.
+    /// No handler accepted the request, or its handler failed. The state is unchanged. To tell the [causes](crate::Cause) apart, use
+    /// `try_call` or `try_send`.
     Rejected(String),
     /// The call took effect, but the handler sent nothing to the caller.
     NoReply,

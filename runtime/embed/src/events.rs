@@ -7,8 +7,8 @@ const MAX_BYTES: usize = 32 << 20;
 
 /// A message that is not the reply to a call, such as one from a timer's handler.
 ///
-/// Events wait in memory, so a crash can lose them, like any message. Beyond 32 MiB, the oldest are dropped, and
-/// [`Error::Lagged`] says how many.
+/// A `Durable` keeps a *letter*, which is a message to a `reliable mailbox`, on disk until it is acknowledged. All other events wait in
+/// memory, so a crash can lose them. Beyond 32 MiB of those, the oldest are dropped, and [`Error::Lagged`] says how many.
 #[derive(Clone, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub struct Event<Reply> {
@@ -16,6 +16,8 @@ pub struct Event<Reply> {
     pub to: String,
     /// What the program sent.
     pub message: Reply,
+    /// For a letter, a number that rises from one letter to the next. It stays the same if the letter comes again after a crash.
+    pub id: Option<u64>,
 }
 
 #[derive(Default)]
@@ -39,6 +41,11 @@ impl Events {
             0 => Ok(self.remove()),
             dropped => Err(Error::Lagged(dropped)),
         }
+    }
+
+    #[cfg(feature = "durable")]
+    pub(crate) fn oldest(&self) -> Option<&[u8]> {
+        self.frames.front().map(Vec::as_slice)
     }
 
     fn remove(&mut self) -> Option<Vec<u8>> {

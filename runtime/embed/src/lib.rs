@@ -95,8 +95,9 @@
 //!
 //! | feature | adds | default |
 //! | --- | --- | --- |
-//! | `durable` | [`Durable`], which needs Unix and a C compiler | on |
+//! | `durable` | [`Durable`], which needs Unix | on |
 //! | `macros` | [`include_program!`]; without it, use `pasc build` and [`Program::from_bytes`] | off |
+//! | `compiler` | [`Program::from_file`] and [`Program::from_source`], which compile while the application runs | off |
 
 mod codec;
 mod convert;
@@ -106,6 +107,7 @@ mod error;
 mod events;
 mod process;
 mod program;
+mod rejection;
 
 #[cfg(feature = "durable")]
 pub use durable::Durable;
@@ -117,6 +119,7 @@ pub use pasc_embed_macros::build as __build;
 pub use pasc_vm::extension;
 pub use process::Process;
 pub use program::Program;
+pub use rejection::{Cause, Rejection};
 
 /// Compiles a `.pasc` file and its modules into a [`Program`] at build time.
 ///
@@ -136,3 +139,7 @@ fn lock<T>(mutex: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
         .lock()
         .unwrap_or_else(std::sync::PoisonError::into_inner)
 }
+
+#[cfg(doctest)]
+#[doc = include_str!("../../../docs/learning/embedding.md")]
+struct Manual;

@@ -3,8 +3,10 @@
 use crate::codec::{Codec, DEFAULT_SENDER};
 use crate::error::Error;
 use crate::events::{Event, Events};
-use crate::program::{ADDRESS, Program};
+use crate::program::Program;
+use crate::rejection::{Outcome, Rejection};
 use pasc_host::control::{Control, HOST};
+use pasc_host::embedded::{PROGRAM_ADDRESS, Problem};
 use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_vm::process::Batch;
@@ -76,7 +78,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         let mut process = Process {
             codec: Codec::new(&program)?,
             hosted: Hosted::new(machine).map_err(Error::start)?,
-            queue: control.boot(ADDRESS, 0).into(),
+            queue: control.boot(PROGRAM_ADDRESS, 0).into(),
             control,
             events: Events::default(),
             started: (Instant::now(), UNIX_EPOCH.elapsed().unwrap_or_default()),
@@ -84,7 +86,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         };
         if pasc_traces::jsonl::starts(&origin.program) {
             let input = pasc_vm::timer::start_input();
-            process.handle(&input, None).map_err(Error::start)?;
+            process.handle_own(&input).map_err(Error::start)?;
         }
         Ok(process)
     }
@@ -97,12 +99,27 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     /// Sends a request from this address, and returns the handler's first message to it. All other messages become
     /// [events](Self::poll_event). Timers that are due fire first.
     pub fn send(&mut self, sender: &str, request: &Request) -> Result<Option<Reply>, Error> {
+        self.try_send(sender, request)?
+            .map_err(Rejection::into_error)
+    }
+
+    /// Like [`call`](Self::call), but returns a rejection with its [cause](crate::Cause), apart from all other errors.
+    pub fn try_call(&mut self, request: &Request) -> Result<Result<Reply, Rejection>, Error> {
+        self.try_send(DEFAULT_SENDER, request)?
+            .transpose()
+            .ok_or(Error::NoReply)
+    }
+
+    /// The same for [`send`](Self::send).
+    pub fn try_send(
+        &mut self,
+        sender: &str,
+        request: &Request,
+    ) -> Result<Result<Option<Reply>, Rejection>, Error> {
         let frame = self.codec.encode(sender, 0, request)?;
         self.catch_up()?;
-        let reply = self.handle(&frame, Some(sender))?;
-        reply
-            .map(|it| Ok(self.codec.decode(&it)?.message))
-            .transpose()
+        let outcome = self.handle(&frame, Some(sender))?;
+        self.codec.decode_reply(outcome)
     }
 
     /// Fires the timers that are due, and returns the oldest event.
@@ -140,29 +157,35 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
             let Some(input) = self.hosted.due(now).or_else(|| self.queue.pop_front()) else {
                 break;
             };
-            if let Err(error) = self.handle(&input, None) {
+            if let Err(error) = self.handle_own(&input) {
                 log::warn!("{error}");
             }
         }
         self.stopped.clone().map(Error::Stopped).map_or(Ok(()), Err)
     }
 
+    /// Handles an input that has no caller.
+    fn handle_own(&mut self, input: &[u8]) -> Result<(), Error> {
+        self.handle(input, None)?.map_err(Rejection::into_error)?;
+        Ok(())
+    }
+
     /// Runs a handler, and returns its first output for the caller.
-    fn handle(&mut self, input: &[u8], mut caller: Option<&str>) -> Result<Option<Vec<u8>>, Error> {
+    fn handle(&mut self, input: &[u8], mut caller: Option<&str>) -> Result<Outcome, Error> {
         let mut results = Batch::default();
         let end = self.hosted.handle(input, self.now(), &mut results);
         self.log_repairs();
         if let End::Stopped(why) = end {
             return Err(Error::Interrupted(self.stop(why)));
         }
-        if let Some(problem) = end.problem() {
-            return Err(Error::Rejected(problem));
+        if let Some(problem) = Problem::of(&end) {
+            return Ok(Err(Rejection::of(problem)));
         }
         let mut reply = None;
         let messages = pasc_host::outputs::verify(&results.frames);
         for (frame, output) in messages.map_err(|_| Error::damaged())? {
             match frame.destination {
-                ADDRESS => self.queue.push_back(output.to_vec()),
+                PROGRAM_ADDRESS => self.queue.push_back(output.to_vec()),
                 HOST => {
                     _ = self
                         .control
@@ -173,7 +196,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
                 _ => self.events.push(output),
             }
         }
-        Ok(reply)
+        Ok(Ok(reply))
     }
 
     fn stop(&mut self, why: String) -> String {
@@ -208,10 +231,11 @@ mod tests {
 
     #[test]
     fn a_flipped_bit_is_repaired_by_default() {
-        let source = pasc_lang::SourceFile::new("counter.pasc", include_str!("../counter.pasc"));
-        let built = pasc_lang::compile(&source).unwrap().program;
+        let source =
+            Program::from_file(concat!(env!("CARGO_MANIFEST_DIR"), "/counter.pasc")).unwrap();
+        let built = source.load().unwrap();
         let totals = |configure: fn(Program) -> Program| {
-            let program = configure(Program::from_bytes(pasc_vm::file::write(&built).unwrap()));
+            let program = configure(source.clone());
             let mut counter = Process::<_, Count>::start(program).unwrap();
             let word = built.state_offset(0).0 as usize;
             counter.hosted.machine().flip(0, word, 4);

@@ -4,15 +4,13 @@ use crate::convert::to_value;
 use crate::error::Error;
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
+use pasc_host::embedded::PROGRAM_ADDRESS;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Options;
 use serde::Serialize;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, RandomState};
-
-/// The program's `self`. It names the stored state, so it does not depend on the name of the source file.
-pub(crate) const ADDRESS: &str = "pasc-embed";
 
 /// A built program with its settings. Mistakes in either are reported when it starts.
 ///
@@ -39,6 +37,21 @@ impl Program {
             forces_rollback: false,
             repairs: true,
         }
+    }
+
+    /// Compiles a `.pasc` file with the files that it uses. The error shows each mistake with its line.
+    #[cfg(feature = "compiler")]
+    pub fn from_file(path: impl AsRef<std::path::Path>) -> Result<Program, Error> {
+        let path = path.as_ref();
+        let built = pasc_embed_source::build_file(&path.to_string_lossy(), path);
+        Ok(Program::from_bytes(built.map_err(Error::Start)?.bytes))
+    }
+
+    /// Compiles a text, which may use the standard library but no other files. `name` stands for it in errors.
+    #[cfg(feature = "compiler")]
+    pub fn from_source(name: &str, text: &str) -> Result<Program, Error> {
+        let built = pasc_embed_source::build_text(name, text);
+        Ok(Program::from_bytes(built.map_err(Error::Start)?))
     }
 
     /// Sets a `param` of the program.
@@ -84,7 +97,7 @@ impl Program {
             pasc_vm::upgrade::force_rollback(&mut program);
         }
         let random = || RandomState::new().hash_one(());
-        let mut options = Options::new(ADDRESS, [random(), random()]);
+        let mut options = Options::new(PROGRAM_ADDRESS, [random(), random()]);
         (options.random_seed, options.records) = (random(), keeps_records);
         for (name, value) in &self.limits {
             options.limits.set(name, *value).map_err(Error::Start)?;

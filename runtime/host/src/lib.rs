@@ -36,6 +36,8 @@ pub mod control;
 pub mod deferred;
 pub mod disk;
 #[doc(hidden)]
+pub mod embedded;
+#[doc(hidden)]
 pub mod extract;
 pub mod guard;
 mod header_words;

@@ -118,6 +118,12 @@ impl Hosted {
         Some(order)
     }
 
+    /// Puts back a timer from [`Hosted::due`], as if its handler had failed.
+    #[doc(hidden)]
+    pub fn retry_later(&mut self, order: &[u8], now: u64) {
+        self.timers.failed(order, now);
+    }
+
     /// Gives up the timers, and returns the process.
     pub fn into_machine(self) -> Machine {
         self.machine

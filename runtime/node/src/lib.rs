@@ -39,6 +39,8 @@ mod recorder;
 mod setup;
 mod status;
 mod system;
+mod tally;
+#[cfg_attr(not(feature = "tls"), path = "tls/absent.rs")]
 mod tls;
 #[doc(hidden)]
 pub mod watchdog;
@@ -70,8 +72,12 @@ pub use setup::{
     ClientCertificates, Extras, Level, NodeTls, Peer, Port, PortExtras, PortTls, Report, Resident,
     Restarts, Scrubbing, Setup, TlsFiles,
 };
+#[doc(hidden)]
+pub use tally::Tally;
+#[cfg(feature = "tls")]
 pub use tls::{Certificate, Role, read_certificates};
 #[doc(hidden)]
+#[cfg(feature = "tls")]
 pub use tls::{ClientChain, ServerTls, check_tls, check_tls_loads};
 #[doc(hidden)]
 pub use {

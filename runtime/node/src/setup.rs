@@ -157,6 +157,10 @@ pub struct Restarts {
     /// The hardware faults of the hour before the last restart, including its cause.
     #[serde(skip)]
     pub recent_faults: usize,
+    /// What all earlier runs have counted.
+    #[doc(hidden)]
+    #[serde(skip)]
+    pub earlier: crate::tally::Tally,
 }
 
 /// A process that lives on the node.

@@ -107,7 +107,7 @@ fn check(sources: &mut [Server], target: &mut Server, replace: bool) -> Result<(
             return refuse(
                 source,
                 &format!(
-                    "has only some of the keys; give `--from` for each of the {needed} nodes that share them"
+                    "has only some of the keys; give `--source` for each of the {needed} nodes that share them"
                 ),
             );
         }

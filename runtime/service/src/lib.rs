@@ -20,6 +20,7 @@
 //! | `replica/`, `schedule.rs` | executes the log, in two passes: calls, timers and messages to `self` |
 //! | `versions.rs`, `switch/` | versions of the program, and a member's part in a deploy |
 //! | `saved.rs` | executes the rest of a stopped member's log, for a dump or a restore |
+//! | `mail/` | the same queues for an embedded program |
 //! | `rules.rs` | everything that must not change without a new revision |
 //! | `released/` | the rules of earlier revisions |
 #![doc(hidden)]
@@ -30,6 +31,7 @@ pub mod calls;
 mod check;
 pub mod cluster_file;
 mod error;
+pub mod mail;
 pub mod module;
 mod offers;
 mod protocol;

@@ -34,7 +34,8 @@ pub const INBOX: &str = "pasc_inbox";
 pub const WAITING: &str = "pasc_waiting";
 pub const MAILBOXES: &str = "pasc_mailboxes";
 pub const KEYS: &str = "pasc_keys";
-pub(crate) const MAILBOX_BYTES: &str = "pasc_mailbox_bytes";
+pub const INBOX_BYTES: &str = "pasc_inbox_bytes";
+pub const MAILBOX_BYTES: &str = "pasc_mailbox_bytes";
 
 /// The variables that describe the cluster or the version, or that the module can compute again. A dump leaves them out.
 const NOT_DATA: [&str; 22] = [
@@ -55,7 +56,7 @@ const NOT_DATA: [&str; 22] = [
     "pasc_limit_bytes",
     "pasc_reliable",
     FULL_RECEIVERS,
-    "pasc_inbox_bytes",
+    INBOX_BYTES,
     MAILBOX_BYTES,
     "pasc_fullest",
     "pasc_mail_count",
@@ -102,4 +103,14 @@ pub(crate) fn map(machine: &mut Machine, name: &str) -> Result<Vec<(Value, Value
         Some(Value::Map(entries)) => entries,
         _ => Vec::new(),
     })
+}
+
+/// The receivers that no handler may send to at present.
+pub fn full_receivers(machine: &mut Machine) -> Result<Vec<String>, Error> {
+    let text = |name| match name {
+        Value::Text(name) => Some(name),
+        _ => None,
+    };
+    let names = list(machine, FULL_RECEIVERS)?;
+    Ok(names.into_iter().filter_map(text).collect())
 }

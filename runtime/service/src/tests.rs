@@ -81,6 +81,19 @@ fn the_gateway_declares_its_messages_as_the_table_does() {
 }
 
 #[test]
+fn the_built_mail_program_is_current_and_declares_its_messages_as_the_table_does() {
+    let name = "embedded_mail.pasc";
+    let source = SourceFile::new(name, read(name).unwrap()).with_used_files(read);
+    let compiled = pasc_lang::compile_once(&source, false).unwrap();
+    let built = pasc_vm::file::read(crate::mail::BUILT).unwrap();
+    assert!(
+        built.identity() == compiled.identity(),
+        "run `pasc build servers/paxos/service/{name} -o runtime/service/src/mail/mail.pascb`"
+    );
+    assert_declares(&built, MailMessage::ROWS);
+}
+
+#[test]
 fn the_module_packs_a_ticket_as_the_table_does() {
     let entry = PascEntry {
         front: b"front",

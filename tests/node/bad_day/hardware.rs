@@ -75,6 +75,7 @@ fn a_flipped_bit_is_repaired_when_it_is_read_and_reported_without_its_value() {
     )
     .unwrap();
     node.await_restart("crash");
+    node.await_metric("pasc_corruptions_total{place=\"memory\"} 4");
     assert!(node.get("/ready").contains("replace this machine"));
     node.running.wait_for("p1: faulty: true");
 }

@@ -35,6 +35,19 @@ fn a_crashed_node_comes_back_with_the_binary_and_program_that_it_was_running() {
 }
 
 #[test]
+fn a_hangup_ends_no_node_before_or_after_a_restart() {
+    let cluster = Cluster::of_probes("hangup", 1);
+    let mut node = cluster.connect(1, &[]);
+    for count in 1..=2 {
+        node.running.signal("HUP");
+        assert_eq!(node.ask("add"), count);
+        node.running.signal("ABRT");
+        node.await_restart("crash");
+    }
+    node.stop();
+}
+
+#[test]
 fn a_hung_node_is_not_ready_and_restarts() {
     let cluster = Cluster::of_probes("hang", 1);
     let metrics = format!("127.0.0.1:{}", free_ports(1));

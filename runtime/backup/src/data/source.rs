@@ -2,7 +2,7 @@
 
 use crate::archive::{Files, directory_gap, no_node, open_file};
 use crate::environment::{Environment, Place, ThisMachine};
-use crate::stored::is_paxos_server;
+use crate::stored::{entries, is_paxos_server, number};
 use pasc_console::exit::Failed;
 use pasc_core::recovery::{had_peers, saved_contents, saved_node, saved_processes};
 use pasc_host::compact::Origin;
@@ -12,7 +12,7 @@ use pasc_host::machine::Machine;
 use pasc_node::backup::format;
 use pasc_service::addresses::{replica_of_server, server_of};
 use pasc_service::saved::{self, SavedLog};
-use pasc_service::{Version, module};
+use pasc_service::{Version, mail, module};
 use pasc_vm::Program;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::upgrade::{Schema, drop_variables, is_own_variable};
@@ -23,6 +23,8 @@ use std::path::Path;
 /// Why acknowledged writes may be missing.
 pub(crate) const BEHIND: &str =
     "its member was far behind, and had not finished copying the state of another";
+const WITHOUT_MAIL: &str =
+    "the embedded program has letters or messages to `self` waiting, which a dump leaves out";
 const UNEXECUTED: &str = "its Paxos server may hold writes that the program had not saved. To include them, start the node and take a backup";
 
 pub struct Source {
@@ -115,10 +117,10 @@ impl Source {
             }));
         }
         let names = Vec::from_iter(all.iter().map(|it| format!("`{}`", it.address))).join(", ");
-        all.retain(|it| {
-            address.map_or(replica_of_server(&it.address).is_none(), |wanted| {
-                it.address == wanted
-            })
+        let has_mail = all.iter().any(Source::is_mail_in_use);
+        all.retain(|source| match address {
+            Some(wanted) => source.address == wanted,
+            None => replica_of_server(&source.address).is_none() && source.address != mail::ADDRESS,
         });
         let count = all.len();
         if count > 1 {
@@ -133,7 +135,19 @@ impl Source {
         if count > 1 && place.is_directory() {
             source.gaps.push(UNEXECUTED.to_owned());
         }
+        if has_mail && source.address != mail::ADDRESS {
+            source.gaps.push(WITHOUT_MAIL.to_owned());
+        }
         Ok(source)
+    }
+
+    /// Whether this is the mail process of an embedded program, and may have messages.
+    fn is_mail_in_use(&self) -> bool {
+        let is_empty = |state: Contents| {
+            number(&state, module::INBOX_BYTES) == Some(0)
+                && entries(&state, module::MAILBOX_BYTES).is_empty()
+        };
+        self.address == mail::ADDRESS && !self.read_process(&self.address).is_ok_and(is_empty)
     }
 
     /// The reasons why the state that has been read may lack acknowledged writes.

@@ -5,7 +5,7 @@
 
 use pasc_console::exit::{Code, Failed};
 use pasc_host::log_marks::RESTARTING;
-use pasc_node::{Restarts, memory};
+use pasc_node::{Restarts, Tally, memory};
 use std::fmt;
 use std::time::Duration;
 
@@ -47,6 +47,7 @@ pub(super) struct Ending<'t> {
     pub(super) stage: Stage,
     /// The hardware faults of the hour before, without this ending.
     pub(super) faults: usize,
+    pub(super) tally: Tally,
     /// The handler that was running, and the mark of its input.
     pub(super) handler: Option<(&'t str, u64)>,
     pub(super) detail: &'t str,
@@ -57,15 +58,18 @@ impl fmt::Display for Ending<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (cause, stage, faults) = (self.cause as u8, self.stage as u8, self.faults);
         let (handler, mark) = self.handler.unwrap_or_default();
-        let detail = self.detail;
-        write!(f, "{cause}\t{stage}\t{faults}\t{mark}\t{handler}\t{detail}")
+        let Ending { tally, detail, .. } = self;
+        write!(
+            f,
+            "{cause}\t{stage}\t{faults}\t{mark}\t{tally}\t{handler}\t{detail}"
+        )
     }
 }
 
 impl Ending<'_> {
     fn parse(line: &str) -> Option<Ending<'_>> {
         use Cause::{Crash, Hang, Memory, Trap};
-        let mut fields = line.splitn(6, '\t');
+        let mut fields = line.splitn(7, '\t');
         let mut number = || fields.next()?.parse::<u64>().ok();
         let cause = *[Trap, Hang, Crash, Memory].get(number()? as usize)?;
         let stage = *[Stage::Starting, Stage::Running, Stage::Useful].get(number()? as usize)?;
@@ -74,6 +78,7 @@ impl Ending<'_> {
             cause,
             stage,
             faults,
+            tally: Tally::parse(fields.next()?)?,
             handler: Some((fields.next()?, mark)).filter(|(name, _)| !name.is_empty()),
             detail: fields.next()?,
         })
@@ -128,6 +133,7 @@ impl<'t> History<'t> {
                 Cause::Crash => &mut restarts.crash,
                 Cause::Memory => &mut restarts.memory,
             } += 1;
+            restarts.earlier.include(ending.tally);
             restarts.recent_faults = ending.faults + usize::from(self.is_hardware(index));
         }
         restarts
@@ -188,6 +194,7 @@ mod tests {
             cause,
             stage,
             faults: 0,
+            tally: Tally::default(),
             handler: Some(("`on Add` of `p`", mark(number))),
             detail: "why",
         };

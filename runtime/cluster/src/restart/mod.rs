@@ -18,7 +18,7 @@ use history::{Ending, History, Stage};
 use nix::fcntl::{FcntlArg, FdFlag, fcntl};
 use nix::sys::signal::{SaFlags, SigAction, SigHandler, SigSet, Signal, raise, sigaction};
 use pasc_console::exit::{Code, Failed};
-use pasc_node::{Node, Pulse, RECENT_FAULTS, Restarts, Setup, Stopper, memory, watchdog};
+use pasc_node::{Node, Pulse, RECENT_FAULTS, Restarts, Setup, Stopper, Tally, memory, watchdog};
 use std::ffi::{CString, OsString, c_char, c_int};
 use std::fmt::Display;
 use std::fs::File;
@@ -39,7 +39,7 @@ const VARIABLE: &str = "PASC_RESTART";
 /// The line that SIGTERM leaves, in case a restart is already under way.
 const STOP: &str = "stop";
 /// The line about a run is cut off after this many bytes.
-const LINE_BYTES: usize = 512;
+const LINE_BYTES: usize = 1024;
 const SIGNAL_STACK_BYTES: usize = 128 << 10;
 
 struct Prepared {
@@ -59,6 +59,7 @@ static RESTARTING: AtomicBool = AtomicBool::new(false);
 /// Installs the signal handlers, and returns the plan: from `read` at the first start, and the same one after a restart.
 pub fn prepare(read: impl FnOnce() -> Result<Plan, Failed>) -> Result<Plan, Failed> {
     let failed = |error| Failed::io(format!("cannot prepare the node for restarts: {error}"));
+    ignore_hangups();
     handle(&[Signal::SIGINT, Signal::SIGTERM], on_stop).map_err(failed)?;
     handle(&[Signal::SIGALRM], on_deadline).map_err(failed)?;
     let (file, length) = match inherited() {
@@ -66,6 +67,14 @@ pub fn prepare(read: impl FnOnce() -> Result<Plan, Failed>) -> Result<Plan, Fail
         None => save(&read()?).map_err(failed)?,
     };
     load(file, length).map_err(failed)
+}
+
+/// Hooks for logs and certificates send SIGHUP, and systemd takes an end by it for a clean stop. A server has nothing to do for it,
+/// because it follows its files by itself. Unlike a handler, ignoring also holds during `exec`.
+#[doc(hidden)]
+pub fn ignore_hangups() {
+    // SAFETY: ignoring a signal runs no code, and fails only for an invalid signal.
+    let _ = unsafe { nix::sys::signal::signal(Signal::SIGHUP, SigHandler::SigIgn) };
 }
 
 /// Whether this process has replaced itself, so that [`prepare`] reads nothing.
@@ -305,6 +314,7 @@ fn restart(cause: Cause, was_useful: bool, detail: &str) -> ! {
                 cause,
                 stage,
                 faults: RECENT_FAULTS.load(Ordering::Relaxed),
+                tally: Tally::of_this_run(),
                 handler: watchdog::current_handler(),
                 detail,
             });

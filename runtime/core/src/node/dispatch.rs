@@ -84,7 +84,7 @@ impl Core {
             driver.execute(process, hosted, frame, now, &mut results)
         })?;
         if is_handled {
-            self.dispatch(driver, process, &results)?;
+            self.dispatch(driver, process, frame, &results)?;
         } else if !black_box(&results).records.is_empty() {
             return Err(Damaged("the outcome of a handler").into());
         }
@@ -100,6 +100,7 @@ impl Core {
         &mut self,
         driver: &mut impl Driver,
         process: usize,
+        input: &[u8],
         results: &Batch,
     ) -> Result<(), Halt> {
         let durability = self.processes[process].durability()?;
@@ -116,6 +117,11 @@ impl Core {
             }
         }
         self.confirm_saved(process, &results.records)?;
+        let stored = if self.is_embedded && process == super::mail::PROGRAM {
+            self.store_outputs(driver, input, &results.frames)?
+        } else {
+            Vec::new()
+        };
         for frame in Outputs::new(&results.frames) {
             let Some(number) = self.processes.count_output(process, frame)? else {
                 // The output has been counted, so nothing else would notice that it is skipped.
@@ -124,6 +130,10 @@ impl Core {
                 }
                 continue;
             };
+            if stored.binary_search(&number).is_ok() {
+                self.announce_stored(frame)?;
+                continue;
+            }
             let route = self.route(driver, frame);
             let is_held = durability == Durability::Synced;
             let is_expected = driver.expect(&Output {

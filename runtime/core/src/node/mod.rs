@@ -14,6 +14,7 @@ mod copies;
 mod dispatch;
 mod driver;
 mod growth;
+mod mail;
 mod memory;
 mod start;
 mod status;
@@ -70,6 +71,7 @@ pub struct Core {
     switches: BTreeMap<usize, switches::Switch>,
     memory: memory::Memory,
     pub is_embedded: bool,
+    mail: mail::Mail,
     pub clock: Clock,
     system: Arc<dyn System>,
     log: Logbook,
@@ -125,7 +127,8 @@ impl Core {
     /// How long the core has nothing to do.
     pub fn idle_time(&self) -> Duration {
         let now = self.clock.now();
-        if self.processes.has_queued() || self.is_reclaiming() || self.journal.needs_commit(now) {
+        let has_inputs = self.processes.has_queued() || self.mail.has_work && self.takes_inputs();
+        if has_inputs || self.is_reclaiming() || self.journal.needs_commit(now) {
             return Duration::ZERO;
         }
         let times = [
@@ -144,6 +147,9 @@ impl Core {
             self.phase = Phase::Serving;
             self.limit_states()?;
             self.record_versions(driver)?;
+            if self.is_embedded {
+                self.open_mail(driver)?;
+            }
             self.announce_continuation(driver)?;
             // The processes must know whether to wait before they hear from each other.
             self.deliver_queued(driver, 0)?;
@@ -160,7 +166,9 @@ impl Core {
                 let Some(timer) = self.processes.take_due_timer(process, now) else {
                     break;
                 };
-                self.deliver(driver, process, &timer)?;
+                if !(self.is_embedded && self.defers_timer(process, &timer)?) {
+                    self.deliver(driver, process, &timer)?;
+                }
             }
         }
         Ok(())
@@ -177,6 +185,9 @@ impl Core {
             if delivered >= waiting && self.clock.now() >= until {
                 break;
             }
+        }
+        if self.is_embedded {
+            self.deliver_own_messages(driver, until)?;
         }
         Ok(())
     }

@@ -1,5 +1,6 @@
 //! Recovers a node from its directory, and queues what its processes must hear first.
 
+use super::mail::Mail;
 use super::memory::Memory;
 use super::stop::Phase;
 use super::{Audit, Core};
@@ -81,6 +82,7 @@ impl Core {
             checker: None,
             journal,
             is_embedded: settings.is_embedded,
+            mail: Mail::new(residents, settings.is_embedded),
             clock: opened.clock,
             system,
             log,

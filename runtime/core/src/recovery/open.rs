@@ -102,7 +102,10 @@ impl Opener<'_> {
                 Damaged("the path of the data directory").into(),
             ));
         }
-        let (loaded, is_healed) = loaded?;
+        let (mut loaded, is_healed) = loaded?;
+        if self.settings.is_embedded {
+            check_stored_messages(&mut loaded)?;
+        }
         let mut opened = self.begin(loaded, lock)?;
         opened
             .disk
@@ -490,6 +493,16 @@ impl Opener<'_> {
     pub(super) fn lost(&self, lost: impl Into<Lost>) -> Failed {
         Failed::Lost(self.settings.directory.to_owned(), lost.into())
     }
+}
+
+/// Refuses an embedded program that cannot take the messages which an earlier version has left.
+fn check_stored_messages(loaded: &mut Loaded) -> Result<(), Failed> {
+    let [(program, _), (mail, _)] = &mut loaded.processes[..] else {
+        return Err(Failed::Disk(Damaged("the number of processes").into()));
+    };
+    pasc_service::mail::takeover(mail.machine(), program.machine().program())
+        .map(drop)
+        .map_err(|error| Failed::Setup(format!("{error}. Nothing was changed")))
 }
 
 pub(super) fn is_kept(resident: &Resident) -> bool {

@@ -3,9 +3,13 @@
 //! The node answers calls in order. Each caller verifies its own receipt and reply, so damage here can fail a call, but cannot
 //! give it a wrong answer.
 
+use super::letters::{Reader, TakenLetters};
 use crate::error::Error;
 use crate::events::Events;
 use crate::lock;
+use crate::rejection::{Outcome, Rejection};
+use pasc_core::header;
+use pasc_host::embedded::MAIL_ADDRESS;
 use pasc_node::{CallReceipt, Inlet, Stopper};
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Outputs;
@@ -33,6 +37,9 @@ struct State {
     unsent: Vec<u8>,
     pending: VecDeque<Pending>,
     events: Events,
+    /// Copies of the stored letters that nobody has taken yet. The sizes of the mailboxes bound them.
+    letters: VecDeque<Vec<u8>>,
+    taken: TakenLetters,
     is_stopping: bool,
     end: Option<Result<(), String>>,
 }
@@ -63,8 +70,7 @@ impl Exchange {
         self.calls.fetch_add(1, Ordering::Relaxed)
     }
 
-    /// Returns the frame of the reply.
-    pub(super) async fn call(&self, number: u64, frame: Vec<u8>) -> Result<Option<Vec<u8>>, Error> {
+    pub(super) async fn call(&self, number: u64, frame: Vec<u8>) -> Result<Outcome, Error> {
         let bytes = frame.len().min(MAX_PENDING_BYTES) as u32;
         let room = self.room.clone().acquire_many_owned(bytes).await;
         let (caller, answer) = oneshot::channel();
@@ -85,13 +91,37 @@ impl Exchange {
         .await
     }
 
-    pub(super) async fn next_event(&self) -> Result<Vec<u8>, Error> {
-        self.wait_for(|state| state.events.pop().transpose().or(state.stopped().map(Err)))
+    /// Acknowledges the reader's last letter first.
+    pub(super) async fn next_event(&self, reader: Reader) -> Result<Vec<u8>, Error> {
+        {
+            let mut state = lock(&self.state);
+            let acknowledgements = state.taken.finish(reader);
+            state.send(&acknowledgements);
+        }
+        self.wait_for(|state| state.pop_event().or(state.stopped().map(Err)))
             .await
+    }
+
+    pub(super) fn with_taken(&self, change: impl FnOnce(&mut TakenLetters)) {
+        change(&mut lock(&self.state).taken);
+    }
+
+    /// Stops the node so that it starts again. It then hands out all stored letters, including any whose copy was damaged.
+    pub(super) fn restart(&self) {
+        let state = lock(&self.state);
+        state.node.iter().for_each(|(_, stopper)| stopper.stop());
+    }
+
+    pub(super) fn is_stopping(&self) -> bool {
+        lock(&self.state).is_stopping
     }
 
     pub(super) fn stop(&self) {
         let mut state = lock(&self.state);
+        let acknowledgements = state.taken.finish_all();
+        if !std::thread::panicking() {
+            state.send(&acknowledgements);
+        }
         state.is_stopping = true;
         state.node.iter().for_each(|(_, stopper)| stopper.stop());
     }
@@ -116,6 +146,8 @@ impl Exchange {
 impl Exchange {
     pub(super) fn connect(&self, inlet: Inlet, stopper: Stopper) {
         self.change(|state| {
+            // The node is about to hand them out again.
+            state.letters.clear();
             inlet.send(&take(&mut state.unsent));
             if state.is_stopping {
                 stopper.stop();
@@ -166,8 +198,9 @@ impl Exchange {
             log::error!("an output was damaged in memory");
             // Any call may have lost its receipt, and its reply must not pass for an event.
             drop(self.change(|state| take(&mut state.pending)));
+            self.restart();
         } else if !others.is_empty() {
-            self.change(|state| others.iter().for_each(|it| state.events.push(it.1)));
+            self.change(|state| others.iter().for_each(|(_, frame)| state.push_event(frame)));
         }
     }
 
@@ -200,25 +233,46 @@ impl State {
         if let Some(stopped) = self.stopped() {
             return Err(stopped);
         }
-        match &self.node {
-            Some((inlet, _)) => inlet.send(&frame),
-            None => self.unsent.extend(frame),
-        }
+        self.send(&frame);
         self.pending.push_back(pending);
         Ok(())
+    }
+
+    fn send(&mut self, frames: &[u8]) {
+        match &self.node {
+            _ if frames.is_empty() => {}
+            Some((inlet, _)) => inlet.send(frames),
+            None => self.unsent.extend(frames),
+        }
+    }
+
+    fn push_event(&mut self, frame: &[u8]) {
+        if header::sender(frame) == Some(MAIL_ADDRESS.as_bytes()) {
+            self.letters.push_back(frame.to_vec());
+        } else {
+            self.events.push(frame);
+        }
+    }
+
+    /// Takes the letter or other event that the program has sent first.
+    fn pop_event(&mut self) -> Option<Result<Vec<u8>, Error>> {
+        let other = self.events.oldest().and_then(header::number);
+        let is_next = |letter: &mut Vec<u8>| other.is_none() || header::number(letter) < other;
+        let letter = self.letters.pop_front_if(is_next);
+        letter.map(Ok).or_else(|| self.events.pop().transpose())
     }
 }
 
 impl Answer {
-    fn verify(self, number: u64) -> Result<Option<Vec<u8>>, Error> {
+    fn verify(self, number: u64) -> Result<Outcome, Error> {
         let parse = |bytes| Frame::parse(bytes).map_err(|_| Error::damaged());
         let reply = self.reply.as_deref().map(parse).transpose()?;
         let receipt = CallReceipt::of(&parse(&self.receipt)?)
             .filter(|it| (it.call, it.reply) == (number, reply.map(|reply| reply.number)))
             .ok_or_else(Error::damaged)?;
-        match receipt.problem {
-            Some(problem) => Err(Error::Rejected(problem.to_owned())),
+        Ok(match receipt.problem {
+            Some(problem) => Err(Rejection::of(problem)),
             None => Ok(self.reply),
-        }
+        })
     }
 }

@@ -4,8 +4,9 @@ use super::exchange::Exchange;
 use crate::error::Error;
 use crate::program::Program;
 use pasc_host::config::{Durability, Nodes};
-use pasc_host::guard::Guarded;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_node::{CallReceipt, Ended, Extras, Level, Node, Resident, Scrubbing, Setup};
+use pasc_service::mail;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -71,6 +72,12 @@ fn supervise(
         let started = Instant::now();
         let ended = catch_unwind(AssertUnwindSafe(|| node.run()));
         let ended = ended.unwrap_or_else(|_| Ok(Ended::Corrupted(PANIC.to_owned())));
+        let ended = ended.map(|ended| match ended {
+            Ended::Stopped if !exchange.is_stopping() => {
+                Ended::Corrupted(Damaged("an output").to_string())
+            }
+            ended => ended,
+        });
         if let Ok(Ended::Corrupted(why)) = &ended {
             exchange.disconnect(why);
         }
@@ -92,17 +99,20 @@ fn supervise(
 }
 
 fn start(program: &Program, directory: &Path) -> Result<Node, Fatal> {
+    let origin = program.origin(true)?;
+    let mail = mail::origin(origin.mode)?;
+    let resident = |origin| Resident {
+        origin,
+        durability: Durability::Synced,
+        anew: false,
+    };
     let setup = Setup {
         // As in a cluster file, so that `pasc restore` can work on the directory.
         name: "n1".to_owned(),
         // An embedded node does not listen.
         listen: ([127, 0, 0, 1], 0).into(),
         directory: directory.to_owned(),
-        residents: vec![Resident {
-            origin: program.origin(true)?,
-            durability: Durability::Synced,
-            anew: false,
-        }],
+        residents: vec![resident(origin), resident(mail)],
         ports: Vec::new(),
         peers: Vec::new(),
         record: None,

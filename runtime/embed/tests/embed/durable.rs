@@ -4,7 +4,7 @@ use crate::program;
 use pasc_embed::extension::{self, Extension};
 use pasc_embed::{Durable, Error};
 use serde::{Deserialize, Serialize};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::atomic::{AtomicU8, Ordering};
 use tokio::task::JoinSet;
 
@@ -52,10 +52,7 @@ async fn create(name: &str) -> (Handle, PathBuf) {
     extension::register("unsteady", || {
         Unsteady(INSTANCES.fetch_add(1, Ordering::SeqCst))
     });
-    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"))
-        .join("embed")
-        .join(name);
-    let _ = std::fs::remove_dir_all(&directory);
+    let directory = crate::new_directory(name);
     (
         Handle::open(program(SUM), &directory).await.unwrap(),
         directory,

@@ -3,11 +3,23 @@
 #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
 
 mod durable;
+mod kills;
+mod mail;
+mod rejections;
 mod types;
 
 use pasc_embed::Program;
+use std::path::{Path, PathBuf};
+
+/// A path where nothing is yet.
+fn new_directory(name: &str) -> PathBuf {
+    let directory = Path::new(env!("CARGO_TARGET_TMPDIR"))
+        .join("embed")
+        .join(name);
+    let _ = std::fs::remove_dir_all(&directory);
+    directory
+}
 
 fn program(text: &str) -> Program {
-    let compiled = pasc_lang::compile(&pasc_lang::SourceFile::new("test.pasc", text));
-    Program::from_bytes(pasc_vm::file::write(&compiled.unwrap().program).unwrap())
+    Program::from_source("test.pasc", text).unwrap()
 }

@@ -1,6 +1,7 @@
 //! Logs and counts the faults that a node has met. No line or label contains a stored value.
 
 use crate::setup::Restarts;
+use crate::tally::{self, Count};
 use pasc_core::logbook::Logbook;
 use pasc_core::system::Level;
 use pasc_host::log_marks::REPAIRED;
@@ -65,6 +66,7 @@ impl Faults {
 
     fn note(&mut self) {
         self.count += 1;
+        tally::note(Count::MemoryFaults, self.count);
         self.recent.push_back(Instant::now());
         if self.recent.len() > self.limit {
             self.recent.pop_front();

@@ -1,31 +1,33 @@
-//! A node inside an application, which calls its only process through the front.
+//! A node inside an application, which calls its program through the front.
 //!
 //! Each call gets a receipt. That follows the call's outputs through the journal, so it leaves only after everything that
 //! the handler has seen or changed is on disk.
 
 use super::Node;
 use pasc_core::error::Halt;
+use pasc_core::node::Core;
 use pasc_host::control::HOST;
+use pasc_host::embedded::Problem;
 use pasc_host::guard::{Damaged, twice};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::Outputs;
 
 /// How a call has ended.
-pub struct CallReceipt<'f> {
+pub struct CallReceipt {
     /// The number in the call's frame.
     pub call: u64,
     /// The number of the handler's first output for the caller.
     pub reply: Option<u64>,
     /// Why no handler completed.
-    pub problem: Option<&'f str>,
+    pub problem: Option<Problem>,
 }
 
-impl<'f> CallReceipt<'f> {
+impl CallReceipt {
     /// Where receipts go.
     pub const ADDRESS: &'static str = "#application";
 
     /// Returns `None` for any other frame.
-    pub fn of(frame: &Frame<'f>) -> Option<CallReceipt<'f>> {
+    pub fn of(frame: &Frame) -> Option<CallReceipt> {
         let (reply, problem) = frame
             .body
             .split_first_chunk()
@@ -33,7 +35,10 @@ impl<'f> CallReceipt<'f> {
         Some(CallReceipt {
             call: frame.number,
             reply: Some(u64::from_le_bytes(*reply)).filter(|number| *number != 0),
-            problem: Some(str::from_utf8(problem).ok()?).filter(|text| !text.is_empty()),
+            problem: match problem {
+                [] => None,
+                bytes => Some(Problem::from_bytes(bytes)?),
+            },
         })
     }
 
@@ -45,12 +50,11 @@ impl<'f> CallReceipt<'f> {
             sender: HOST.as_bytes(),
             destination: Self::ADDRESS.as_bytes(),
         };
-        let (reply, problem) = (self.reply.unwrap_or(0), self.problem.unwrap_or_default());
-        frame::build(
-            &header,
-            &[&reply.to_le_bytes(), problem.as_bytes()].concat(),
-        )
-        .ok()
+        let mut body = self.reply.unwrap_or(0).to_le_bytes().to_vec();
+        if let Some(problem) = &self.problem {
+            body.extend(problem.to_bytes()?);
+        }
+        frame::build(&header, &body).ok()
     }
 }
 
@@ -75,9 +79,15 @@ impl Node {
     }
 
     fn answer(&mut self, call: &[u8]) -> Result<(), Halt> {
-        let is_handled = self.core.deliver(&mut self.sockets, 0, call)?;
-        let rejection = self.core.processes.take_rejection().filter(|_| !is_handled);
-        let problem = rejection.and_then(|end| end.problem());
+        let count_handled = |core: &Core| {
+            core.processes
+                .iter()
+                .map(|process| process.hosted().handled())
+                .sum::<u64>()
+        };
+        let before = count_handled(&self.core);
+        let problem = self.core.deliver_call(&mut self.sockets, call)?;
+        let is_handled = problem.is_none();
         // The receipt is built twice, because a wrong number would give a caller somebody else's reply.
         let receipt = || {
             let call = Frame::parse(call).ok()?;
@@ -93,13 +103,13 @@ impl Node {
             let receipt = CallReceipt {
                 call: call.number,
                 reply: reply.map(|(frame, _)| frame.number),
-                problem: problem.as_deref(),
+                problem: problem.clone(),
             };
             receipt.to_frame()
         };
         let [receipt, _] = twice("a call", |_| {
             receipt()
-                .filter(|_| is_handled == problem.is_none())
+                .filter(|_| problem.is_some() || count_handled(&self.core) > before)
                 .ok_or(Damaged("a call"))
         })?;
         self.core.journal.hold(&receipt);

@@ -2,8 +2,8 @@
 
 use super::Node;
 use crate::net::Route;
-use crate::setup::PortTls;
-use crate::tls::ServerTls;
+#[cfg(feature = "tls")]
+use crate::{setup::PortTls, tls::ServerTls};
 use mio::Waker;
 use pasc_core::error::Halt;
 use pasc_vm::process::Outputs;
@@ -114,6 +114,7 @@ impl Node {
 
     /// The credentials for a port of that thread. The error is a sentence.
     #[doc(hidden)]
+    #[cfg(feature = "tls")]
     pub fn server_tls(&self, tls: PortTls) -> Result<ServerTls, String> {
         ServerTls::start(tls, &self.log)
     }

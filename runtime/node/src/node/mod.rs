@@ -119,6 +119,7 @@ impl Node {
         watchdog::begin_loop(move || notifier.announce());
         let served = self.serve();
         self.hardware.report_damage(&mut self.core.processes);
+        self.sockets.monitor.keep_counts(&mut self.core);
         match served {
             Ok(()) => Ok(Ended::Stopped),
             Err(Halt::Corrupted(why)) => Ok(Ended::Corrupted(why + &cores::describe())),
@@ -136,6 +137,11 @@ impl Node {
         while !self.stops.load(Ordering::Relaxed) {
             self.wait(&mut events)?;
             self.turn(&events, &mut buffer)?;
+        }
+        if self.core.is_embedded {
+            // The application acknowledges its last letters just before it stops the node.
+            self.core.finish_start(&mut self.sockets)?;
+            self.read_front()?;
         }
         let until = Instant::now() + LAST_CALLS;
         while self.health().is_some_and(|it| !it.finish()) && Instant::now() < until
@@ -293,6 +299,7 @@ impl Node {
 
     /// Does the housekeeping of each second.
     fn tick(&mut self) -> Result<(), Halt> {
+        self.sockets.monitor.keep_counts(&mut self.core);
         self.hardware.tick()?;
         self.check_health()?;
         self.sockets.check_settings()?;
@@ -313,6 +320,7 @@ impl Node {
     fn publish_status(&mut self) -> Result<(), Halt> {
         self.core.follow_roster(&mut self.sockets)?;
         let statuses = self.core.observe(&mut self.sockets)?;
+        self.sockets.monitor.keep_counts(&mut self.core);
         let credentials = self
             .listeners
             .all_credentials()

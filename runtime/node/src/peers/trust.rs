@@ -100,7 +100,7 @@ impl Peers {
             (Some(certificate), Some(link)) => {
                 certificate.check_node(&self.links[link].node_name())
             }
-            (Some(certificate), None) if certificate.roles.is_empty() => Err(format!(
+            (Some(certificate), None) if !certificate.has_roles() => Err(format!(
                 "has no role, and this node's cluster file has no host for {node}"
             )),
             (Some(certificate), None) => certificate.check_node_role(node),

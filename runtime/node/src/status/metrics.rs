@@ -2,6 +2,7 @@
 
 use super::report::Status;
 use crate::hardware::HardwareStatus;
+use crate::tally::Count;
 use pasc_core::node::ProcessStatus;
 use pasc_vm::Value;
 use prometheus::TextEncoder;
@@ -52,8 +53,8 @@ pub(super) fn render(status: &Status) -> prometheus::Result<String> {
         );
         out.add(name, help, &[("file", file)], *expires as f64);
     }
-    for process in &status.processes {
-        out.add_process(process);
+    for (index, process) in status.processes.iter().enumerate() {
+        out.add_process(process, status.restarts.earlier.runtime_errors(index));
         for (name, value) in &process.fields {
             out.add_field(&process.address, name, value);
         }
@@ -71,6 +72,7 @@ struct Families(BTreeMap<String, MetricFamily>);
 impl Families {
     fn add_node(&mut self, status: &Status) {
         let restarts = status.restarts;
+        let earlier = |count| restarts.earlier.get(count);
         for (name, help, value) in [
             ("ready", "Whether the node can serve.", status.ready.into()),
             (
@@ -86,16 +88,20 @@ impl Families {
                 "Attempts to copy a state that failed.",
                 status.failed_copies,
             ),
-            ("alarms_total", "Alarms raised by programs.", status.alarms),
+            (
+                "alarms_total",
+                "Alarms raised by programs.",
+                earlier(Count::Alarms) + status.alarms,
+            ),
             (
                 "refused_links_total",
                 "Links refused for a wrong identity.",
-                status.refused_links,
+                earlier(Count::RefusedLinks) + status.refused_links,
             ),
             (
                 "tls_refusals_total",
                 "Connections and messages refused because of TLS.",
-                status.tls_refusals,
+                earlier(Count::TlsRefusals) + status.tls_refusals,
             ),
             (
                 "refused_connections_total",
@@ -126,9 +132,12 @@ impl Families {
             );
         }
         for (place, count) in [
-            ("memory", restarts.trap + status.hardware.faults),
-            ("disk", status.disk_repairs),
-            ("replica", status.divergences),
+            (
+                "memory",
+                restarts.trap + earlier(Count::MemoryFaults) + status.hardware.faults,
+            ),
+            ("disk", earlier(Count::DiskRepairs) + status.disk_repairs),
+            ("replica", earlier(Count::Divergences) + status.divergences),
         ] {
             self.add(
                 "corruptions_total",
@@ -141,6 +150,7 @@ impl Families {
 
     /// Each cause of trouble has a metric of its own.
     fn add_causes(&mut self, status: &Status) {
+        let earlier = |count| status.restarts.earlier.get(count);
         for (name, help, value) in [
             (
                 "hardware_faulty",
@@ -160,7 +170,7 @@ impl Families {
             (
                 "memory_refusals_total",
                 "Allocations and threads that were refused.",
-                status.memory_refusals as f64,
+                (earlier(Count::MemoryRefusals) + status.memory_refusals) as f64,
             ),
             (
                 "busy_seconds_total",
@@ -170,7 +180,7 @@ impl Families {
             (
                 "environment_errors_total",
                 "Names that did not resolve, and connections that could not be accepted.",
-                status.environment_errors as f64,
+                (earlier(Count::EnvironmentErrors) + status.environment_errors) as f64,
             ),
         ] {
             self.add(name, help, &[], value);
@@ -214,7 +224,7 @@ impl Families {
         }
     }
 
-    fn add_process(&mut self, process: &ProcessStatus) {
+    fn add_process(&mut self, process: &ProcessStatus, earlier_errors: u64) {
         let own = ("process", process.address.as_str());
         for (outcome, count) in [
             ("handled", process.handled),
@@ -239,7 +249,7 @@ impl Families {
             "runtime_errors_total",
             "Handlers that failed.",
             &[own],
-            process.failed as f64,
+            (earlier_errors + process.failed) as f64,
         );
     }
 

@@ -3,6 +3,7 @@
 //! The loop builds a report only when a request has asked for one. It never waits for the disk to do so, because the
 //! status matters most when the disk hangs.
 
+#[cfg(feature = "metrics")]
 mod metrics;
 mod report;
 mod web;
@@ -14,13 +15,14 @@ use crate::hardware::Hardware;
 use crate::net::Wire;
 use crate::peers::{LinkStatus, Peers};
 use crate::setup::Extras;
+use crate::system::Histogram;
+use crate::tally::{self, Count};
 use crate::tls::Credentials;
 use mio::Waker;
 use pasc_core::logbook::Logbook;
 use pasc_core::node::{Core, Occurrence, ProcessStatus, Reach};
 use pasc_host::control::Event;
 use pasc_host::guard::Damaged;
-use prometheus::Histogram;
 use report::Status;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
@@ -98,15 +100,27 @@ impl Monitor {
         }
     }
 
+    /// Leaves the counts where a restart finds them. Call this regularly, before each report, and when the loop ends.
+    pub(crate) fn keep_counts(&self, core: &mut Core) {
+        tally::note(Count::DiskRepairs, core.journal.repairs());
+        tally::note(Count::Divergences, self.own.divergences);
+        tally::note(Count::Alarms, self.own.alarms);
+        tally::note(Count::MemoryRefusals, crate::memory::refusals());
+        tally::note(Count::EnvironmentErrors, self.log.obstacles());
+        tally::note(Count::RefusedLinks, core.membership.refusals());
+        tally::note(Count::TlsRefusals, self.log.refusals());
+        for process in 0..core.processes.count() {
+            tally::note_runtime_errors(process, core.processes.statistics(process).failed);
+        }
+    }
+
     /// Remembers when the certificates in use expire.
     pub(crate) fn note_certificates(&mut self, all: impl Iterator<Item = Arc<Credentials>>) {
         let (mut expire, mut warnings) = (BTreeMap::new(), BTreeSet::new());
         for credentials in all {
-            for expiry in credentials.expiries() {
-                let since_epoch = expiry.certificate.expires.duration_since(UNIX_EPOCH);
-                let earliest = expire
-                    .entry(expiry.file.display().to_string())
-                    .or_insert(u64::MAX);
+            for (file, expires) in credentials.expiry_times() {
+                let since_epoch = expires.duration_since(UNIX_EPOCH);
+                let earliest = expire.entry(file).or_insert(u64::MAX);
                 *earliest = since_epoch.unwrap_or_default().as_secs().min(*earliest);
             }
             warnings.extend(credentials.expiry_warnings());

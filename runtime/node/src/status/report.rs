@@ -3,11 +3,11 @@
 use crate::hardware::HardwareStatus;
 use crate::peers::LinkStatus;
 use crate::setup::Restarts;
+use crate::system::Histogram;
 use pasc_core::identity::Identity;
 use pasc_core::node::ProcessStatus;
 use pasc_core::roles::Role;
 use pasc_core::storage::aside::SetAside;
-use prometheus::Histogram;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
 

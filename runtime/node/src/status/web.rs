@@ -5,7 +5,6 @@
 //!
 //! Probes and metrics are open to everybody. The status has the programs' own texts, so with TLS it needs an administrator.
 
-use super::metrics;
 use super::report::Status;
 use crate::backup::{self, BackupServer};
 use crate::copy::{self, CopyServer};
@@ -228,8 +227,9 @@ impl Web {
                 [] => ("200 OK", TEXT, "ready\n".to_owned()),
                 problems => ("503 Service Unavailable", TEXT, problems.join("\n") + "\n"),
             },
+            #[cfg(feature = "metrics")]
             "/metrics" => {
-                let text = metrics::render(&self.status()).map_err(io::Error::other)?;
+                let text = super::metrics::render(&self.status()).map_err(io::Error::other)?;
                 ("200 OK", prometheus::TEXT_FORMAT, text)
             }
             "/status" => (

@@ -2,24 +2,20 @@
 
 mod clocks;
 mod files;
+mod latency;
 
 pub(crate) use clocks::{processor_time, wall_time};
+pub(crate) use latency::{Histogram, sync_latency};
 
 use crate::setup::{self, Report};
 use crate::{cgroup, cores, memory, watchdog};
 use mio::Waker;
 use pasc_core::system::{Bell, Level, Next, System, Task, Work};
-use prometheus::{Histogram, HistogramOpts};
 use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, channel};
 use std::time::Duration;
-
-/// The buckets of the sync latency, in seconds.
-const BUCKETS: [f64; 12] = [
-    0.0003, 0.001, 0.003, 0.01, 0.03, 0.1, 0.3, 1.0, 3.0, 10.0, 30.0, 100.0,
-];
 
 #[derive(Default)]
 pub(crate) struct Os {
@@ -41,14 +37,6 @@ pub fn stopped() -> Arc<dyn System> {
         stopped_at: Some(wall_time()),
         ..Os::default()
     })
-}
-
-pub(crate) fn sync_latency() -> Option<Histogram> {
-    let options = HistogramOpts::new(
-        "pasc_sync_duration_seconds",
-        "Time to write and sync a batch.",
-    );
-    Histogram::with_opts(options.buckets(BUCKETS.into())).ok()
 }
 
 /// The address by which processes know a connection.

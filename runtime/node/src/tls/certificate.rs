@@ -205,6 +205,10 @@ impl Certificate {
         signature_flaw(&self.parsed()?)
     }
 
+    pub(crate) fn has_roles(&self) -> bool {
+        !self.roles.is_empty()
+    }
+
     pub(crate) fn is_admin(&self) -> bool {
         self.roles.contains(&Role::Admin)
     }

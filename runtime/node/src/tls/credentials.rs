@@ -9,8 +9,9 @@ use super::chain::Chain;
 use super::expiry::{Expiry, Position};
 use super::flaw::{self, Purpose};
 use super::key::certify;
+use super::outcome::refusal;
 use super::pem::Pems;
-use super::refusal::{refusal, to_io};
+use super::refusal::to_io;
 use super::session::Session;
 use super::verifier::Verifier;
 use crate::setup::{ClientCertificates, TlsFiles};
@@ -108,6 +109,16 @@ impl Credentials {
             verifier,
             server: Arc::new(server),
             client: Arc::new(client),
+        })
+    }
+
+    /// When each certificate in use expires, with its file.
+    pub(crate) fn expiry_times(&self) -> impl Iterator<Item = (String, SystemTime)> {
+        self.expiries().map(|expiry| {
+            (
+                expiry.file.display().to_string(),
+                expiry.certificate.expires,
+            )
         })
     }
 

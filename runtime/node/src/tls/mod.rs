@@ -13,6 +13,7 @@ mod expiry;
 mod flaw;
 mod formats;
 mod key;
+mod outcome;
 mod pem;
 mod plaintext;
 mod refusal;
@@ -29,13 +30,8 @@ pub use server::{ClientChain, ServerTls};
 
 pub(crate) use certificate::NodeName;
 pub(crate) use credentials::{Credentials, Usage};
-pub(crate) use refusal::{UNANSWERED, is_refusal, is_unanswered, refusal};
+pub(crate) use outcome::{
+    FIRST_BYTE, HANDSHAKE_TIME, UNANSWERED, is_refusal, is_unanswered, refusal,
+};
 pub(crate) use session::Session;
 pub(crate) use watched::Watched;
-
-use std::time::Duration;
-
-/// The first byte of a connection that speaks TLS.
-pub(crate) const FIRST_BYTE: u8 = 0x16;
-/// How long a handshake may take.
-pub(crate) const HANDSHAKE_TIME: Duration = Duration::from_secs(10);

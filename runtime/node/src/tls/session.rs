@@ -5,8 +5,9 @@
 
 use super::certificate::{Certificate, NodeName};
 use super::flaw::Purpose;
+use super::outcome::refusal;
 use super::plaintext::Plaintext;
-use super::refusal::{own_refused, refusal, to_io};
+use super::refusal::{own_refused, to_io};
 use super::verifier::Verifier;
 use rustls::pki_types::CertificateDer;
 use rustls::{AlertDescription, ClientConnection, Connection, Error, ServerConnection};

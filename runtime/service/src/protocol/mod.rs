@@ -101,6 +101,18 @@ messages! {
     }
 }
 
+messages! {
+    /// Messages of the mail process of an embedded program. `embedded_mail.pasc` explains them.
+    MailMessage {
+        write PascReset<'b> { program: bytes }
+        write PascMailboxSize<'b> { owner: text, letters: int }
+        both PascPost<'b> { destination: text, number: int, fingerprint: int, body: bytes }
+        named PascTake {}
+        write PascWait<'b> { queue: text, fingerprint: int, body: bytes }
+        write PascAcknowledge<'b> { owner: text, cursor: int }
+    }
+}
+
 // Records inside those messages. A `short_` field has its length in one byte, like `u8 text` in a packed record.
 records! {
     /// A call as the log holds it. Its answer goes to `front`.
@@ -148,6 +160,13 @@ impl GatewayMessage {
     pub(crate) fn fingerprint(self) -> u64 {
         static ALL: [Fingerprint; GatewayMessage::ROWS.len()] = [const { Fingerprint::new() }; _];
         ALL[self as usize].get(|| GatewayMessage::ROWS[self as usize].fingerprint())
+    }
+}
+
+impl MailMessage {
+    pub(crate) fn fingerprint(self) -> u64 {
+        static ALL: [Fingerprint; MailMessage::ROWS.len()] = [const { Fingerprint::new() }; _];
+        ALL[self as usize].get(|| MailMessage::ROWS[self as usize].fingerprint())
     }
 }
 

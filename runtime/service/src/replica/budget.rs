@@ -14,7 +14,6 @@ use crate::protocol::PascDeferred;
 use pasc_host::compact::RESIDUE;
 use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
-use pasc_vm::Value;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::{Frame, HEADER_BYTES};
 
@@ -44,15 +43,6 @@ fn messages_among<'f>(outputs: impl IntoIterator<Item = &'f [u8]>) -> Vec<Unsent
         destination: destination(frame).unwrap_or_default().to_vec(),
         bytes: frame.len(),
     }))
-}
-
-fn stored_full_receivers(machine: &mut Machine) -> Result<Vec<String>, Error> {
-    let text = |name| match name {
-        Value::Text(name) => Some(name),
-        _ => None,
-    };
-    let names = module::list(machine, module::FULL_RECEIVERS)?;
-    Ok(names.into_iter().filter_map(text).collect())
 }
 
 impl Turn<'_> {
@@ -88,7 +78,7 @@ impl Turn<'_> {
 
     pub(super) fn read_full_receivers(&mut self) -> Result<(), Error> {
         if self.commits && self.full_receivers.is_none() {
-            let read = |machine: &mut Machine, _: &_| stored_full_receivers(machine);
+            let read = |machine: &mut Machine, _: &_| module::full_receivers(machine);
             self.full_receivers = Some(self.pass.read(&"full", read)?);
         }
         Ok(())

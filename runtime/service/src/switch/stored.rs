@@ -13,16 +13,32 @@ use pasc_host::machine::Machine;
 use pasc_host::version::Version;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerKind, MessageId};
+use pasc_vm::types::TypeId;
 use pasc_vm::upgrade::forces_rollback;
 use pasc_vm::versions::converter;
 use pasc_vm::{Program, Value};
 use std::collections::BTreeMap;
 
-/// A message to `self`.
-struct Waiting {
-    destination: String,
-    fingerprint: u64,
-    body: Vec<u8>,
+/// A stored message.
+pub(crate) struct Waiting {
+    pub(crate) destination: String,
+    pub(crate) fingerprint: u64,
+    pub(crate) body: Vec<u8>,
+}
+
+/// Who is going to take a stored message.
+#[derive(Clone, Copy, PartialEq)]
+pub(crate) enum Receiver {
+    /// The program itself, which needs a handler for it.
+    Program,
+    /// The application that embeds the program.
+    Application,
+}
+
+impl Receiver {
+    fn takes(self, program: &Program, message: MessageId) -> bool {
+        self == Receiver::Application || handles(program, message)
+    }
 }
 
 /// What the module of the version `next` takes over. `before` has all versions so far, the latest first.
@@ -101,7 +117,7 @@ fn handles(program: &Program, message: MessageId) -> bool {
 }
 
 /// All messages to `self`: first those that wait for room, and then the inbox.
-fn waiting_messages(machine: &mut Machine) -> Result<Vec<Waiting>, Error> {
+pub(crate) fn waiting_messages(machine: &mut Machine) -> Result<Vec<Waiting>, Error> {
     let mut frames = Vec::new();
     for (_, queue) in module::map(machine, module::WAITING)? {
         if let Value::List(queue) = queue {
@@ -131,32 +147,50 @@ fn convert_inbox(
     new: &Program,
     note_discarded: &mut dyn FnMut(String),
 ) -> Result<Vec<Waiting>, Error> {
-    let handled = (0..)
-        .map(MessageId)
-        .zip(&old.messages)
-        .filter(|it| handles(old, it.0));
-    let is_kept = |record| {
-        new.find_fingerprint(old.types.fingerprint(record))
-            .is_some_and(|it| handles(new, it))
-    };
-    let changed = Vec::from_iter(handled.map(|it| it.1.record).filter(|it| !is_kept(*it)));
-    if changed.is_empty() {
+    if changed_types(Receiver::Program, old, new).is_empty() {
         return Ok(Vec::new());
     }
     let mut inbox = waiting_messages(machine)?;
-    for record in changed {
+    convert_messages(&mut inbox, Receiver::Program, old, new, note_discarded)?;
+    Ok(inbox)
+}
+
+/// The messages that a receiver has taken under the old program, but cannot take as they are under the new one.
+fn changed_types(receiver: Receiver, old: &Program, new: &Program) -> Vec<TypeId> {
+    let is_kept = |record| {
+        new.find_fingerprint(old.types.fingerprint(record))
+            .is_some_and(|message| receiver.takes(new, message))
+    };
+    (0..)
+        .map(MessageId)
+        .zip(&old.messages)
+        .filter(|(id, message)| receiver.takes(old, *id) && !is_kept(message.record))
+        .map(|(_, message)| message.record)
+        .collect()
+}
+
+/// Gives messages the types of the new program.
+pub(crate) fn convert_messages(
+    messages: &mut [Waiting],
+    receiver: Receiver,
+    old: &Program,
+    new: &Program,
+    note_discarded: &mut dyn FnMut(String),
+) -> Result<(), Error> {
+    for record in changed_types(receiver, old, new) {
         let converter = converter(old, record, new, forces_rollback(new));
         let convert = |body: &[u8]| {
             let (message, convert) = converter
                 .as_ref()
                 .map_err(|why| Obstacle::Type(why.clone()))?;
-            let fingerprint = fingerprint_of(new, *message).filter(|_| handles(new, *message));
+            let fingerprint =
+                fingerprint_of(new, *message).filter(|_| receiver.takes(new, *message));
             Ok((
                 fingerprint.ok_or(Obstacle::NoHandler)?,
                 convert(body).ok_or(Obstacle::Values)?,
             ))
         };
-        for waiting in inbox
+        for waiting in messages
             .iter_mut()
             .filter(|it| it.fingerprint == old.types.fingerprint(record))
         {
@@ -166,10 +200,13 @@ fn convert_inbox(
                 Err(_) if forces_rollback(new) => note_discarded(old.types.name(record)),
                 Err(obstacle) => {
                     let message = old.types.name(record);
-                    return Err(Error::MessageWaiting { message, obstacle });
+                    return Err(match receiver {
+                        Receiver::Program => Error::MessageWaiting { message, obstacle },
+                        Receiver::Application => Error::LetterWaiting { message, obstacle },
+                    });
                 }
             }
         }
     }
-    Ok(inbox)
+    Ok(())
 }
