@@ -61,7 +61,7 @@ pub(crate) fn man(args: &ManArgs, command: Command) -> Result<Code, Failed> {
 fn page(command: Command) -> io::Result<(String, Vec<u8>)> {
     // The exit codes have a section of their own, and stand on each page.
     // An empty date would be no field at all, and those behind it would move up.
-    let page = Man::new(command.after_help(None))
+    let page = Man::new(command.after_help(None).after_long_help(None))
         .date(" ")
         .source(concat!("pasc ", env!("CARGO_PKG_VERSION")))
         .manual("pasc");

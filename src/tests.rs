@@ -1,4 +1,5 @@
-//! Checks that the simulator runs every command and option that can change a cluster or a data directory, or that there is a reason why not.
+//! Checks of the command line as a whole. The simulator must run every command and option that can change a cluster or a data
+//! directory, unless there is a reason why not.
 
 use crate::Cli;
 use clap::{Command, CommandFactory};
@@ -28,7 +29,7 @@ const EXCUSED: [(&str, &str); 10] = [
         "every simulated node starts as this command does, from a cluster file",
     ),
     (
-        "backup --check, dump --of, members list",
+        "backup --verify, dump --of, members list",
         "they change nothing, or choose among processes that a service does not have",
     ),
     (
@@ -113,4 +114,29 @@ fn every_command_that_changes_a_cluster_is_simulated_or_excused() {
         [""; 0],
         "these do not exist"
     );
+}
+
+#[test]
+fn released_spellings_of_renamed_options_still_parse() {
+    let cli = Cli::command();
+    for (line, old, new) in [
+        ("run p --trace t OPTION", "--check", "--invariants"),
+        ("backup c b OPTION", "--check", "--verify"),
+        ("send c p m OPTION a", "--from", "--sender"),
+        ("explore p OPTION a", "--from", "--sender"),
+        ("simplekv import --target b OPTION a", "--from", "--source"),
+        ("simplekv export --source a OPTION b", "--to", "--target"),
+        ("sim p OPTION f", "--json", "--report"),
+        ("model c OPTION f", "--json", "--report"),
+        ("inject p --trace t OPTION f", "--json", "--report"),
+        ("profile p --trace t OPTION f", "--json", "--report"),
+    ] {
+        let parse = |option| {
+            let line = format!("pasc {}", line.replace("OPTION", option));
+            cli.clone()
+                .try_get_matches_from(line.split(' '))
+                .expect(&line)
+        };
+        assert_eq!(parse(old), parse(new));
+    }
 }

@@ -207,7 +207,7 @@ fn say_silent(workload: &Workload, report: &Report, command: &str) {
         ));
     }
     if let more @ 1.. = report.sdc_list.len().saturating_sub(LISTED) {
-        say(format!("{more} more are listed by `--html` and `--json`"));
+        say(format!("{more} more are listed by `--html` and `--report`"));
     }
 }
 

@@ -115,7 +115,7 @@ fn campaign(target: &Target, settings: &Settings, setup: Setup) -> Result<Vec<Re
         .filter(|report| !report.skipped_inputs.is_empty())
     {
         say(format!(
-            "note: {} of {} got no faults, to save time; more samples cover more inputs, and `--json` lists them",
+            "note: {} of {} got no faults, to save time; more samples cover more inputs, and `--report` lists them",
             report.skipped_inputs.len(),
             count_grouped(report.inputs, "input")
         ));
@@ -288,6 +288,6 @@ fn say_silent(report: &Report, args: &InjectArgs) {
     }
     let more = report.sdc_list.len().saturating_sub(LISTED);
     if more > 0 {
-        say(format!("{more} more are listed by `--json`"));
+        say(format!("{more} more are listed by `--report`"));
     }
 }

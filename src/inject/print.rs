@@ -100,7 +100,7 @@ pub(super) fn command(args: &InjectArgs) -> String {
     command
 }
 
-/// Writes the file of `--json`, if there is one.
+/// Writes the file of `--report`, if there is one.
 pub(super) fn write_json(args: &InjectArgs, report: &impl Serialize) -> Result<(), Failed> {
     let Some(path) = &args.json else {
         return Ok(());

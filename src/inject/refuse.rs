@@ -50,7 +50,7 @@ impl Task {
                 "--campaign",
                 "--mutate",
                 "--resume",
-                "--json",
+                "--report",
                 "--html",
             ],
             Task::Damage => &[
@@ -60,7 +60,7 @@ impl Task {
                 "--happening",
                 "--mutate",
                 "--resume",
-                "--json",
+                "--report",
                 "--html",
             ],
             // Of a campaign on recoveries the replay has to know.
@@ -70,7 +70,7 @@ impl Task {
                 "--within",
                 "--code",
                 "--resume",
-                "--json",
+                "--report",
                 "--html",
             ],
             Task::Messages => &[
@@ -119,7 +119,7 @@ fn is_given(args: &InjectArgs, option: &str) -> bool {
         "--replay" => args.replay.is_some(),
         "--binary" => args.binary.is_some(),
         "--resume" => args.resume.is_some(),
-        "--json" => args.json.is_some(),
+        "--report" => args.json.is_some(),
         "--html" => args.html.is_some(),
         "PROGRAM" => args.file.is_some(),
         "--trace" => args.trace.is_some(),
@@ -166,7 +166,7 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
             true,
         ),
         (
-            &["--only", "--json"],
+            &["--only", "--report"],
             Task::Fault.text(),
             args.replay.is_some(),
         ),
@@ -261,7 +261,7 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
         return Err(Failed::usage(why));
     }
     if args.html.is_some() && matches!(task, Task::Messages | Task::Recovery) {
-        let why = "`--html` does not support faults in messages and recoveries; use `--json`";
+        let why = "`--html` does not support faults in messages and recoveries; use `--report`";
         return Err(Failed::usage(why.to_owned()));
     }
     let is_one = matches!(task, Task::Fault | Task::Damage | Task::Messages);

@@ -176,7 +176,7 @@ fn say_failures(trials: &[Trial]) -> bool {
     match failures.len() as u64 {
         0 => say("no line was wrong, and none was missing without an error"),
         count => say(format!(
-            "{} led to wrong or missing output; `--json FILE` describes each",
+            "{} led to wrong or missing output; `--report FILE` describes each",
             count_grouped(count, "fault")
         )),
     }

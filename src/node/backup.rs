@@ -22,7 +22,7 @@ Examples:
     pasc backup zookeeper-data/cluster.toml monday.backup
 
   Read that backup back, on any machine:
-    pasc backup --check builtin:zookeeper/cluster.toml monday.backup";
+    pasc backup --verify builtin:zookeeper/cluster.toml monday.backup";
 
 const RESTORE_EXAMPLES: &str = "\
 Examples:
@@ -64,7 +64,7 @@ pub(crate) struct BackupArgs {
     /// The backup to write, or to check
     file: PathBuf,
     /// Take no backup, but verify the checksums of this one and load its state
-    #[arg(long, conflicts_with_all = ["name", "wait", "force", "replace", "no_load"])]
+    #[arg(long = "verify", alias = "check", conflicts_with_all = ["name", "wait", "force", "replace", "no_load"])]
     check: bool,
     /// Ask only this node [default: the first that has all writes, or else all nodes]
     #[arg(long, value_name = "NODE")]

@@ -8,8 +8,8 @@ use pasc_redis::Server;
 
 const EXAMPLES: &str = "\
 Examples:
-  pasc simplekv import --from 127.0.0.1:6379 --to 127.0.0.1:6381
-  pasc simplekv export --from 127.0.0.1:6381 --to redis://:PASSWORD@127.0.0.1:6379 --replace";
+  pasc simplekv import --source 127.0.0.1:6379 --target 127.0.0.1:6381
+  pasc simplekv export --source 127.0.0.1:6381 --target redis://:PASSWORD@127.0.0.1:6379 --replace";
 
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
@@ -29,10 +29,15 @@ enum Action {
 #[derive(Args)]
 struct CopyArgs {
     /// The source, as HOST:PORT or a `redis://` or `rediss://` URL; repeat it if no node has all keys
-    #[arg(long, value_name = "ADDRESS", required = true)]
+    #[arg(
+        long = "source",
+        alias = "from",
+        value_name = "ADDRESS",
+        required = true
+    )]
     from: Vec<String>,
     /// The target
-    #[arg(long, value_name = "ADDRESS")]
+    #[arg(long = "target", alias = "to", value_name = "ADDRESS")]
     to: String,
     /// Delete all keys of the target first
     #[arg(long)]
@@ -48,8 +53,8 @@ pub(crate) fn simplekv(args: &SimplekvArgs) -> Result<Code, Failed> {
     // This also keeps `--replace` from emptying the source.
     if target.is_simplekv() != is_import || sources.iter().any(|it| it.is_simplekv() == is_import) {
         return Err(Failed::usage(match is_import {
-            true => "for an import, `--from` must be Redis and `--to` must be SimpleKV",
-            false => "for an export, `--from` must be SimpleKV and `--to` must be Redis",
+            true => "for an import, `--source` must be Redis and `--target` must be SimpleKV",
+            false => "for an export, `--source` must be SimpleKV and `--target` must be Redis",
         }));
     }
     let outcome = pasc_redis::copy(&mut sources, &mut target, copy.replace)?;

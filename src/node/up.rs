@@ -26,6 +26,7 @@ pub(crate) struct UpArgs {
 
 /// Runs all nodes.
 pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
+    pasc_cluster::restart::ignore_hangups();
     let settings = args.optimise.settings(&args.set);
     let plan = cluster::plan(&args.cluster, &settings)?;
     let names = &plan.members.nodes;

@@ -257,7 +257,7 @@ fn check_names(expect: &str, story: &Story) -> Result<(), String> {
     let is_unknown = |name: &&String| !counts::keys().any(|key| key == *name);
     match story.reach.keys().find(is_unknown) {
         Some(name) => Err(format!(
-            "`story.reach` names `{name}`, which is not among the counts that `--json -` shows{}",
+            "`story.reach` names `{name}`, which is not among the counts that `--report -` shows{}",
             did_you_mean(name, counts::keys())
         )),
         None => Ok(()),

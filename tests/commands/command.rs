@@ -471,3 +471,19 @@ on Ask { reply Told { flag, name, where, raw, point, names } }
         assert!(ran.err.contains(said), "{wrong}: {}", ran.err);
     }
 }
+
+#[test]
+fn the_short_help_of_run_fits_a_screen_and_names_only_real_options() {
+    let [short, long] = ["-h", "--help"].map(|flag| pasc(&["run", flag]).out);
+    let rows: usize = short
+        .lines()
+        .map(|line| line.len().div_ceil(80).max(1))
+        .sum();
+    assert!(rows <= 24, "{short}");
+    for option in short
+        .split([' ', '`'])
+        .filter(|word| word.starts_with("--"))
+    {
+        assert!(long.contains(&format!(" {option}")), "{option}");
+    }
+}

@@ -102,11 +102,11 @@ fn options_with_wrong_values_are_refused_and_say_what_is_right() {
         ),
         (
             vec!["--level", "message", "--html", "x.html"],
-            "use `--json`",
+            "use `--report`",
         ),
         (
             vec!["--campaign", "recovery", "--html", "x.html"],
-            "use `--json`",
+            "use `--report`",
         ),
     ] {
         let ran = inject(&options);

@@ -36,6 +36,7 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
     if restart::is_under_way() {
         return resume(args);
     }
+    restart::ignore_hangups();
     args.check()?;
     if args.two_cores {
         crate::cli::use_two_cores()?;

@@ -25,7 +25,7 @@ part() {
     local status=0
     nice -n "${NICE:-19}" "$pasc" inject "examples/$example/$example.pasc" --trace "examples/$example/trace.jsonl" \
         --level native --mode "$mode" --seed 1 "$@" \
-        --resume "$keep/$file.lines" --json "$keep/$file" || status=$?
+        --resume "$keep/$file.lines" --report "$keep/$file" || status=$?
     # 1 says that a fault was silent, which is a result.
     if ((status > 1)); then
         return $status

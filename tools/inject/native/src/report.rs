@@ -1,4 +1,4 @@
-//! The results of a campaign, as data. `--json` writes these structs, so their field names are a format.
+//! The results of a campaign, as data. `--report` writes these structs, so their field names are a format.
 
 use crate::settings::Part;
 use pasc_inject::{Counts, FORMAT, ModeName, Outcome, Sparse, clopper_pearson};

@@ -1,4 +1,4 @@
-//! The results of campaigns, as data. `--json` writes these structs, so their field names are a format.
+//! The results of campaigns, as data. `--report` writes these structs, so their field names are a format.
 
 mod messages;
 

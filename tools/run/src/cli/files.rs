@@ -59,58 +59,58 @@ pub struct FileArgs {
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     sender_field: Option<String>,
     /// Take the message's fields from this object inside each record
-    #[arg(long, value_name = "COLUMN", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     body_field: Option<String>,
     /// Fill a field from this column: a name, a number from 1, or a path such as `data.object.id`
-    #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES)]
     pub(crate) column: Vec<String>,
     /// Read the records from this array inside a JSON object, such as `data.items`
-    #[arg(long, value_name = "PATH", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "PATH", help_heading = FILES)]
     pub(crate) records: Option<String>,
     /// Decimal mark of numbers such as `1,250`: `point` or `comma`
-    #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
     pub(crate) decimal_mark: Vec<String>,
     /// Allow this currency or unit before or after a number
-    #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES)]
     pub(crate) symbol: Vec<String>,
     /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
-    #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES)]
     pub(crate) date_order: Vec<String>,
     /// Also read times in this `strftime` format, such as `%Y%m%d`
-    #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
     date_format: Vec<String>,
     /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
-    #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES)]
     time_unit: Vec<String>,
     /// Zone of times that name none, such as `+01:00` [default: UTC]
-    #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES)]
     utc_offset: Vec<String>,
     /// Read this text as a missing value, such as `NA`
-    #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
     pub(crate) null: Vec<String>,
     /// Encoding, such as `windows-1251` [default: detect UTF-8, UTF-16 or Windows-1252]
-    #[arg(long, value_name = "NAME", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "NAME", help_heading = FILES)]
     encoding: Option<String>,
     /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
-    #[arg(long, value_name = "CHARACTER", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
     pub(crate) delimiter: Option<String>,
     /// Skip exactly this many lines at the top [default: find the header]
-    #[arg(long, value_name = "COUNT", help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "COUNT", help_heading = FILES)]
     pub(crate) skip_lines: Option<u64>,
     /// End the table before the first line that starts with this text
-    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new(), help_heading = FILES, hide_short_help = true)]
+    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new(), help_heading = FILES)]
     pub(crate) footer: Option<String>,
     /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
-    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    #[arg(long, help_heading = FILES)]
     pub(crate) no_header: bool,
     /// Read quotes in a table as ordinary characters
-    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    #[arg(long, help_heading = FILES)]
     no_quotes: bool,
     /// Keep the spaces around cells that are not in quotes
-    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    #[arg(long, help_heading = FILES)]
     keep_spaces: bool,
     /// Read the cells that a short row lacks as empty
-    #[arg(long, help_heading = FILES, hide_short_help = true)]
+    #[arg(long, help_heading = FILES)]
     short_rows: bool,
 }
 

@@ -13,7 +13,7 @@ pub struct Global {
         global = true,
         value_name = "WHEN"
     )]
-    #[arg(display_order = 1000)]
+    #[arg(display_order = 1000, hide_short_help = true)]
     color: Colour,
 }
 

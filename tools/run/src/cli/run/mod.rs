@@ -30,6 +30,27 @@ use std::path::{Path, PathBuf};
 const TRACE: &str = "Trace options";
 const FAULTS: &str = "Fault options";
 
+/// What `-h` shows. With the usage, it fits a terminal of 24 lines and 80 columns.
+const SHORT_HELP: &str = "\
+Common options:
+  --trace <FILE>        The inputs: a trace, CSV or JSON; `-` reads stdin
+  --as <MESSAGE>        Read each record of CSV or JSON as this message
+  --param <NAME=VALUE>  Set a parameter of the program
+  --output <FORMAT>     Print the outputs as jsonl, bodies, csv or frames
+  --state               Print the final state
+  --invariants          Check the invariants after every input
+  --expect <FILE>       Compare the run with this file; `--accept` writes it
+  --explain <LINE>      Show what the input on this line did
+  --changes <PATH>      List the inputs that changed a part of the state
+
+Example: pasc run bank.pasc --trace statement.csv --as Payment --output csv
+
+`--help` has all options, and more examples.";
+
+fn only_in_long_help(argument: clap::Arg) -> clap::Arg {
+    argument.hide_short_help(true)
+}
+
 const RUN_EXAMPLES: &str = "\
 Examples:
   Print what the program sends:
@@ -52,7 +73,7 @@ Examples:
 // Defaults are literals, because `default_value_t` keeps its text in a variable that both sides of a run would share.
 /// Run a program on recorded messages, and print the messages that it sends
 #[derive(Args, Clone, PartialEq)]
-#[command(after_help = RUN_EXAMPLES)]
+#[command(after_help = SHORT_HELP, after_long_help = RUN_EXAMPLES, mut_args(only_in_long_help))]
 pub struct RunArgs {
     /// Program to run: a source file, or a file that `pasc build` wrote
     #[arg(required_unless_present = "process", value_name = "PROGRAM")]
@@ -85,7 +106,7 @@ pub struct RunArgs {
     #[arg(long, requires = "expect")]
     full: bool,
     /// Check the invariants after every message and stop at the first violation
-    #[arg(long)]
+    #[arg(long = "invariants", alias = "check")]
     check: bool,
     /// Compare every input with an unoptimised build, to find bugs in pasc's compiler; exit 1 if they differ
     #[arg(long, conflicts_with_all = ["no_optimise", "flip"])]
@@ -110,10 +131,10 @@ pub struct RunArgs {
     #[arg(long, value_name = "MESSAGE")]
     only: Vec<String>,
     /// With `--output bodies` or `csv`: how to print a `duration` [default: auto]
-    #[arg(long, value_enum, value_name = "FORM", hide_short_help = true)]
+    #[arg(long, value_enum, value_name = "FORM")]
     durations: Option<job::DurationForm>,
     /// With `--output csv`: do not put `'` in front of text that a spreadsheet would run as a formula
-    #[arg(long, hide_short_help = true)]
+    #[arg(long)]
     no_escape: bool,
     /// Set a parameter of the program
     ///

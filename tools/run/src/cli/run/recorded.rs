@@ -22,6 +22,7 @@ const RECORDED: [&str; 14] = [
     "--timers",
     "--until",
     "--skip-malformed",
+    // Files have `--invariants` under its earlier name.
     "--check",
     SERVICE,
     "--advance",

@@ -1,4 +1,4 @@
-//! Checks the invariants during a run: after `--check`, and whenever the run has a file of expected outputs.
+//! Checks the invariants during a run: after `--invariants`, and whenever the run has a file of expected outputs.
 
 use super::World;
 use pasc_console::exit::{Code, Failed};
@@ -86,7 +86,7 @@ impl World<'_> {
         Ok(())
     }
 
-    /// `--check` shows the whole state, and the values of `debug`.
+    /// `--invariants` shows the whole state, and the values of `debug`.
     fn check_with_state(&mut self) -> Result<(), Failed> {
         let violation = self.machines[self.sides[0].input.process].violation();
         self.show_debugged()?;
