@@ -45,3 +45,17 @@ jobs:
           apt-get install -y -q --no-install-recommends iproute2 python3-venv
           rustup component add clippy rustfmt
       - run: .ci/run ${{ matrix.part }}
+
+  # A new advisory must not block a change that has nothing to do with it, so only the nightly run looks for them.
+  advisories:
+    if: contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name)
+    runs-on: ubuntu-latest
+    timeout-minutes: 15
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: EmbarkStudios/cargo-deny-action@v2
+        with:
+          rust-version: "1.95.0"
+          command: check advisories
