@@ -32,7 +32,10 @@ fn a_check_shows_the_difference_and_changes_nothing() {
     assert_eq!((ran.code, ran.out.as_str()), (1, ""));
     insta::assert_snapshot!(ran.err.replace(&ugly, "ugly.pasc"));
     assert_eq!(std::fs::read_to_string(&ugly).unwrap(), UGLY);
-    assert_eq!(pasc(&["fmt", "--check", "examples", "servers"]).code, 0);
+    for entry in crate::common::root().join("examples").read_dir().unwrap() {
+        let home = crate::common::home(&entry.unwrap().file_name().to_string_lossy());
+        assert_eq!(pasc(&["fmt", "--check", &home]).code, 0, "{home}");
+    }
 }
 
 #[test]

@@ -1,6 +1,6 @@
 //! `pasc listing`, and the crate `pasc-testing` in a project with Cargo.
 
-use crate::common::{Ran, command, content, file, folder, is_full, pasc, root, text};
+use crate::common::{Ran, command, content, file, folder, is_full, pasc, program_of, root, text};
 use pasc_lang::SourceFile;
 use std::path::{Path, PathBuf};
 use std::process::Command;
@@ -117,7 +117,7 @@ fn no_comment_or_blank_line_changes_a_listing() {
         )
     };
     for name in ["lease", "lww-store", "resp", "paxos"] {
-        let path = format!("examples/{name}/{name}.pasc");
+        let path = program_of(name);
         assert_eq!(
             listing_of(&path, commented),
             listing_of(&path, |text| text),

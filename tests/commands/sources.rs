@@ -101,9 +101,15 @@ fn clusters_name_clusters_and_programs_alone() {
 #[test]
 fn examples_work_when_copied_out_of_any_project() {
     let copy = std::env::temp_dir().join(format!("pasc-examples-{}", std::process::id()));
-    for example in ["paxos", "pbft"] {
-        crate::common::copy_example(example, &copy);
-    }
+    crate::common::copy_server("paxos", &copy);
+    crate::common::copy_example("pbft", &copy);
+    // Earlier releases had both folders side by side.
+    let source = crate::common::content("examples/pbft/pbft.pasc");
+    file(
+        &copy,
+        "pbft/pbft.pasc",
+        source.replace("../../servers/", "../"),
+    );
     let ran = pasc(&["check", &text(&copy.join("pbft/pbft.pasc"))]);
     file(&copy.join("pbft"), "Cargo.toml", "");
     let marked = pasc(&["check", &text(&copy.join("pbft/pbft.pasc"))]);

@@ -8,6 +8,7 @@ const COUNTER: &str = "examples/counter/counter.pasc";
 const TRACE: &str = "examples/acceptor/trace.jsonl";
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux, for /dev/full")]
 fn a_full_disk_ends_with_5() {
     let run = ["run", ACCEPTOR, "--trace", TRACE];
     let counter = ["run", COUNTER, "--trace", "examples/counter/trace.jsonl"];
@@ -85,6 +86,7 @@ fn a_reader_that_goes_ends_the_command_quietly() {
 }
 
 #[test]
+#[cfg_attr(not(target_os = "linux"), ignore = "needs Linux, for /dev/full")]
 fn a_lost_standard_error_is_no_failure() {
     let full = std::fs::File::options()
         .write(true)

@@ -1,7 +1,9 @@
 //! Traces: both forms say the same, conversion loses nothing, and what is malformed is named with
 //! its place.
 
-use crate::common::{binary, content, example_records, file, folder, pasc, records, text};
+use crate::common::{
+    binary, content, example_records, file, folder, in_home, pasc, program_of, records, text,
+};
 use std::path::Path;
 
 const ACCEPTOR: &str = "examples/acceptor/acceptor.pasc";
@@ -22,11 +24,11 @@ fn bytes(path: &str) -> Vec<u8> {
 fn both_forms_of_a_trace_give_the_same_outputs() {
     let folder = folder("trace_forms");
     for name in ["acceptor", "counter", "lww-store", "resp"] {
-        let program = format!("examples/{name}/{name}.pasc");
+        let program = program_of(name);
         example_records(name, &folder);
         let trace = text(&folder.join(format!("{name}.frames")));
         let ran = pasc(&["run", &program, "--trace", &trace]);
-        let expected = content(&format!("examples/{name}/expected.jsonl"));
+        let expected = content(&in_home(name, "expected.jsonl"));
         assert_eq!((ran.code, ran.out), (0, expected), "{}", ran.err);
     }
 }

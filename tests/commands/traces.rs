@@ -1,6 +1,8 @@
 //! `pasc trace verify`, `generate`, `compare` and `shrink`.
 
-use crate::common::{binary, content, example_records, file, folder, pasc, text};
+use crate::common::{
+    binary, content, example_records, file, folder, in_home, pasc, program_of, text,
+};
 
 const ACCEPTOR: &str = "examples/acceptor/acceptor.pasc";
 const TRACE: &str = "examples/acceptor/trace.jsonl";
@@ -10,8 +12,8 @@ const TRACE: &str = "examples/acceptor/trace.jsonl";
 fn traces_of_the_examples_are_in_order() {
     for entry in std::fs::read_dir(crate::common::root().join("examples")).unwrap() {
         let name = entry.unwrap().file_name().into_string().unwrap();
-        let program = format!("examples/{name}/{name}.pasc");
-        let trace = format!("examples/{name}/trace.jsonl");
+        let program = program_of(&name);
+        let trace = in_home(&name, "trace.jsonl");
         let ran = pasc(&["trace", "verify", &program, &trace]);
         assert_eq!((ran.code, ran.out.as_str()), (0, ""), "{}", ran.err);
         let records = content(&trace).lines().count();

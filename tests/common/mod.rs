@@ -169,9 +169,25 @@ pub(crate) fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
+/// The folder of an example or a server. Those of the servers in `examples/` hold only links, which a checkout may lack.
+pub(crate) fn home(name: &str) -> String {
+    let is_server = root().join("servers").join(name).is_dir();
+    format!("{}/{name}", if is_server { "servers" } else { "examples" })
+}
+
+/// The path of a file in that folder.
+pub(crate) fn in_home(name: &str, file: &str) -> String {
+    format!("{}/{file}", home(name))
+}
+
+/// The path of the main program in that folder.
+pub(crate) fn program_of(name: &str) -> String {
+    in_home(name, &format!("{name}.pasc"))
+}
+
 /// Copies an example into a folder, without the data that running it has left.
 pub(crate) fn copy_example(name: &str, folder: &Path) {
-    copy_folder(&root().join("examples").join(name), &folder.join(name));
+    copy_folder(&root().join(home(name)), &folder.join(name));
 }
 
 /// Like [`copy_example`], for a server.
@@ -241,8 +257,8 @@ pub(crate) fn binary(records: &[Record]) -> Vec<u8> {
 
 /// The binary trace of an example.
 pub(crate) fn example_records(name: &str, folder: &Path) -> Vec<Record> {
-    let program = format!("examples/{name}/{name}.pasc");
-    let trace = format!("examples/{name}/trace.jsonl");
+    let program = program_of(name);
+    let trace = in_home(name, "trace.jsonl");
     let output = text(&folder.join(format!("{name}.frames")));
     let ran = pasc(&["trace", "convert", &program, &trace, &output]);
     assert_eq!(ran.code, 0, "{}", ran.err);

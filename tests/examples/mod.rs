@@ -1,7 +1,7 @@
 //! Every example runs with its trace alone and sends what it says, byte for byte, in every mode and
 //! from its built program too.
 
-use crate::common::{MODES, content, folder, pasc, root, text};
+use crate::common::{MODES, content, folder, in_home, pasc, program_of, root, text};
 use pasc_lang::SourceFile;
 
 /// The names of the examples' folders.
@@ -23,7 +23,7 @@ fn examples() -> Vec<String> {
 
 /// The text of an example's main file and of its modules.
 fn all_source(name: &str) -> String {
-    let read = |file: &str| content(&format!("examples/{name}/{file}"));
+    let read = |file: &str| content(&in_home(name, file));
     let main = format!("{name}.pasc");
     let source = SourceFile::new(&main, read(&main)).with_used_files(|file| Some(read(file)));
     let modules = source.modules.iter().filter(|module| module.name != main);
@@ -33,9 +33,9 @@ fn all_source(name: &str) -> String {
 #[test]
 fn outputs_are_the_expected_ones_in_every_mode() {
     for name in examples() {
-        let program = format!("examples/{name}/{name}.pasc");
-        let trace = format!("examples/{name}/trace.jsonl");
-        let expected = content(&format!("examples/{name}/expected.jsonl"));
+        let program = program_of(&name);
+        let trace = in_home(&name, "trace.jsonl");
+        let expected = content(&in_home(&name, "expected.jsonl"));
         assert!(
             content(&trace).lines().count() >= 8,
             "{name} has a trace worth the name"
@@ -63,8 +63,8 @@ fn outputs_are_the_expected_ones_in_every_mode() {
 #[ignore = "second tier: slow"]
 fn traces_are_handled_by_every_handler() {
     for name in examples() {
-        let program = format!("examples/{name}/{name}.pasc");
-        let trace = format!("examples/{name}/trace.jsonl");
+        let program = program_of(&name);
+        let trace = in_home(&name, "trace.jsonl");
         let ran = pasc(&["run", &program, "--trace", &trace, "--stats"]);
         let source = all_source(&name);
         let events = source.lines().filter(|line| line.starts_with("on "));
@@ -91,18 +91,13 @@ fn a_built_program_sends_the_same() {
     let folder = folder("examples_built");
     for name in examples() {
         let built = text(&folder.join(format!("{name}.pascb")));
-        let ran = pasc(&[
-            "build",
-            &format!("examples/{name}/{name}.pasc"),
-            "-o",
-            &built,
-        ]);
+        let ran = pasc(&["build", &program_of(&name), "-o", &built]);
         assert_eq!(ran.code, 0, "{}", ran.err);
-        let trace = format!("examples/{name}/trace.jsonl");
+        let trace = in_home(&name, "trace.jsonl");
         let ran = pasc(&["run", &built, "--trace", &trace]);
         assert_eq!(
             ran.out,
-            content(&format!("examples/{name}/expected.jsonl")),
+            content(&in_home(&name, "expected.jsonl")),
             "{name}"
         );
         assert_eq!(ran.code, 0, "{}", ran.err);
@@ -113,8 +108,8 @@ fn a_built_program_sends_the_same() {
 #[ignore = "second tier: slow"]
 fn frames_are_those_that_the_lines_stand_for() {
     for name in examples() {
-        let program = format!("examples/{name}/{name}.pasc");
-        let trace = format!("examples/{name}/trace.jsonl");
+        let program = program_of(&name);
+        let trace = in_home(&name, "trace.jsonl");
         let args = ["run", &program, "--trace", &trace, "--output", "frames"];
         let frames = crate::common::command(&args)
             .output()
@@ -123,7 +118,7 @@ fn frames_are_those_that_the_lines_stand_for() {
         let mut rest = frames.as_slice();
         let mut last = 0;
         let sets_timers = all_source(&name).contains("timer ");
-        for (index, line) in content(&format!("examples/{name}/expected.jsonl"))
+        for (index, line) in content(&in_home(&name, "expected.jsonl"))
             .lines()
             .enumerate()
         {
@@ -150,7 +145,7 @@ fn frames_are_those_that_the_lines_stand_for() {
 }
 
 fn assert_passes_its_tests(name: &str) {
-    let ran = pasc(&["test", &format!("examples/{name}/{name}.pasc")]);
+    let ran = pasc(&["test", &program_of(name)]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(!ran.summary().starts_with("0 tests"), "{}", ran.err);
     assert!(ran.summary().ends_with(", 0 failed"), "{}", ran.err);
@@ -175,13 +170,13 @@ fn tests_inside_of_simplekv_pass() {
 #[ignore = "second tier: slow"]
 fn invariants_hold_along_the_traces() {
     for name in examples() {
-        let program = format!("examples/{name}/{name}.pasc");
-        let trace = format!("examples/{name}/trace.jsonl");
+        let program = program_of(&name);
+        let trace = in_home(&name, "trace.jsonl");
         let ran = pasc(&["run", &program, "--trace", &trace, "--check"]);
         assert_eq!(ran.code, 0, "{}", ran.err);
         assert_eq!(
             ran.out,
-            content(&format!("examples/{name}/expected.jsonl")),
+            content(&in_home(&name, "expected.jsonl")),
             "{name}"
         );
     }

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use pasc_lang::SourceFile;
 use pasc_lang::editor::Project;
 
-use crate::common::{is_full, root};
+use crate::common::{is_full, program_of, root};
 
 /// Every new name has this in it.
 const MARK: &str = "_zq";
@@ -166,7 +166,7 @@ fn the_examples_keep_their_instructions() {
         ("simplekv", cases(8, 100)),
     ] {
         if most > 0 {
-            let mut sources = Sources::new(&format!("examples/{name}/{name}.pasc"));
+            let mut sources = Sources::new(&program_of(name));
             // Type parameters of one name share a type, so renaming one can renumber the types in the instructions.
             let is_type_parameter = |word: &str| matches!(word.as_bytes(), [b'A'..=b'Z']);
             let renamed = sources.rename_many(most, |word| !is_type_parameter(word));

@@ -1,17 +1,19 @@
 //! No damaged input reaches a handler: it is refused and counted, and the process goes on as if it
 //! had never come.
 
-use crate::common::{MODES, Record, binary, content, example_records, file, folder, pasc, text};
+use crate::common::{
+    MODES, Record, binary, content, example_records, file, folder, in_home, pasc, program_of, text,
+};
 use pasc_vm::process::Input;
 
 /// Feeds a trace to an example and checks that it sends what it always does, and refuses so many.
 fn assert_harmless(name: &str, trace: &str, refused: usize) {
-    let program = format!("examples/{name}/{name}.pasc");
+    let program = program_of(name);
     for mode in MODES {
         let ran = pasc(&["run", &program, "--trace", trace, "--mode", mode]);
         assert_eq!(
             ran.out,
-            content(&format!("examples/{name}/expected.jsonl")),
+            content(&in_home(name, "expected.jsonl")),
             "{name}, {mode}"
         );
         assert_eq!(ran.code, 0, "{name}, {mode}");

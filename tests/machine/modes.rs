@@ -3,7 +3,7 @@
 //! The modes are compared with each other here. Debug and release builds dispatch differently, and both
 //! are compared with the same snapshots.
 
-use crate::common::root;
+use crate::common::{in_home, root};
 use pasc_host::trace::{Host, Origin, start_before};
 use pasc_lang::SourceFile;
 use pasc_traces::{Reader, Record, Whose};
@@ -27,7 +27,7 @@ fn modules(name: &str, text: &str) -> Vec<SourceFile> {
     let mut found: Vec<SourceFile> = Vec::new();
     while let Some(key) = wanted.pop() {
         if found.iter().all(|file| file.name != key) {
-            let path = root().join("examples").join(name).join(&key);
+            let path = root().join(in_home(name, &key));
             let text = std::fs::read_to_string(path).expect("the file is there");
             wanted.extend(pasc_lang::used_files(&key, &text));
             found.push(SourceFile::new(key, text));
@@ -39,7 +39,7 @@ fn modules(name: &str, text: &str) -> Vec<SourceFile> {
 fn compile(name: &str) -> Program {
     crate::extensions::register();
     let file = format!("{name}.pasc");
-    let text = std::fs::read_to_string(root().join(format!("examples/{name}/{file}")));
+    let text = std::fs::read_to_string(root().join(in_home(name, &file)));
     let text = text.expect("the example is text");
     let modules = modules(name, &text);
     let source = SourceFile::new(file.as_str(), text).with_modules(modules);
@@ -53,7 +53,7 @@ fn compile(name: &str) -> Program {
 fn inputs(program: &Program, name: &str) -> Vec<(u64, Vec<u8>)> {
     let options = Options::reproducible(name);
     let whose = Whose { program, own: name };
-    let trace = root().join(format!("examples/{name}/trace.jsonl"));
+    let trace = root().join(in_home(name, "trace.jsonl"));
     let mut trace = Reader::open(&trace, whose).expect("the trace is there");
     let origin = Origin {
         whose,

@@ -4,10 +4,41 @@ use crate::common::{assert_has, file, folder, pasc, root, text};
 
 const SERVERS: [&str; 3] = ["paxos", "simplekv", "zookeeper"];
 
+/// Git for Windows, and some tools that unpack archives, write a small text file in place of each link.
+fn lacks_links() -> bool {
+    let lacks = !root().join("benches/harness").is_symlink();
+    if lacks {
+        eprintln!("skipped, because this checkout has no symbolic links");
+    }
+    lacks
+}
+
+/// So that the README's commands work in such a checkout, only released paths and Python's `harness` may be links.
+#[test]
+fn nothing_that_cargo_needs_is_a_link() {
+    let mut folders = vec![root()];
+    while let Some(folder) = folders.pop() {
+        for entry in folder.read_dir().unwrap().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if name.starts_with('.')
+                || ["examples", "harness", "node_modules", "target"].contains(&&*name)
+            {
+                continue;
+            }
+            let path = entry.path();
+            assert!(!path.is_symlink(), "{}", path.display());
+            folders.extend(path.is_dir().then_some(path));
+        }
+    }
+}
+
 /// The folders themselves are real. A node keeps its state in `.pasc` beside its cluster file, and git would delete that
 /// state to make room for a link.
 #[test]
 fn the_old_folders_of_the_servers_hold_only_links_that_work() {
+    if lacks_links() {
+        return;
+    }
     for server in SERVERS {
         let old = root().join("examples").join(server);
         assert!(!old.is_symlink());
@@ -22,6 +53,9 @@ fn the_old_folders_of_the_servers_hold_only_links_that_work() {
 
 #[test]
 fn an_old_folder_stands_for_all_programs_of_its_server() {
+    if lacks_links() {
+        return;
+    }
     let [old, new] = ["examples/paxos", "servers/paxos"].map(|it| pasc(&["fmt", "--check", it]));
     assert_eq!((old.code, old.summary()), (0, new.summary()));
 }
@@ -59,6 +93,9 @@ fn a_program_that_uses_the_store_can_still_declare_messages_of_the_node() {
 
 #[test]
 fn simulator_files_work_under_their_old_names() {
+    if lacks_links() {
+        return;
+    }
     let events = |file: &str| {
         let ran = pasc(&["sim", file, "--for", "50ms", "--log", "-"]);
         assert!(ran.out.lines().count() > 20, "{file}: {}", ran.err);

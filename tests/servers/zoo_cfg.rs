@@ -461,6 +461,10 @@ fn mistakes_are_refused() {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux, for the address 127.0.0.2"
+)]
 fn an_ensemble_can_have_64_servers() {
     let folder = folder("zoo_cfg_most_servers");
     let check = |count: u32| {
@@ -473,6 +477,10 @@ fn an_ensemble_can_have_64_servers() {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux, for the address 127.0.0.2"
+)]
 fn security_settings_are_honoured_or_refused() {
     let folder = folder("zoo_cfg_security");
     let check = |lines: &str| {
@@ -537,6 +545,10 @@ fn security_settings_are_honoured_or_refused() {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux, for the address 127.0.0.2"
+)]
 fn the_check_finds_what_would_keep_an_ensemble_from_forming() {
     let folder = folder("zoo_cfg_promise");
     let tls = folder.join("tls");
@@ -586,6 +598,10 @@ fn the_check_finds_what_would_keep_an_ensemble_from_forming() {
 }
 
 #[test]
+#[cfg_attr(
+    not(target_os = "linux"),
+    ignore = "needs Linux, for the address 127.0.0.2"
+)]
 fn clients_are_not_sent_to_names_that_only_the_members_may_know() {
     let (data, port) = (folder("zoo_cfg_names"), free_ports(2));
     let options = format!(

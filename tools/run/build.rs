@@ -1,12 +1,17 @@
-//! Embeds the pages that `pasc explain` shows. `errors` links to `docs/errors`, so that the published crate has them too.
+//! Embeds the pages that `pasc explain` shows. `packaging/crates` gives the published crate a copy of them.
 
 use std::error::Error;
 use std::path::Path;
 
 fn main() -> Result<(), Box<dyn Error>> {
-    println!("cargo::rerun-if-changed=errors");
+    let folder = if Path::new("errors").is_dir() {
+        "errors"
+    } else {
+        "../../docs/errors"
+    };
+    println!("cargo::rerun-if-changed={folder}");
     let mut rows = Vec::new();
-    for entry in Path::new("errors").canonicalize()?.read_dir()? {
+    for entry in Path::new(folder).canonicalize()?.read_dir()? {
         let path = entry?.path();
         let name = path.file_name().unwrap_or_default().to_string_lossy();
         if let Some(code) = name.strip_suffix(".md") {

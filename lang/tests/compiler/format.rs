@@ -24,7 +24,10 @@ fn collect(folder: &Path, found: &mut Vec<(PathBuf, String)>) {
     for entry in std::fs::read_dir(folder).unwrap() {
         let path = entry.unwrap().path();
         let name = path.file_name().unwrap().to_str().unwrap();
-        if path.is_symlink() {
+        // The folders of the servers in `examples/` hold only links, or text files that stand for links.
+        if path.is_symlink()
+            || folder.ends_with("examples") && folder.join("../servers").join(name).is_dir()
+        {
             continue;
         }
         if path.is_dir() {

@@ -48,9 +48,9 @@ fn whatever_needs_the_full_command_is_refused_with_that_advice() {
         assert!(err.contains("the full"), "{err}");
     }
     for args in [
-        "check examples/paxos/three.toml",
+        "check servers/paxos/three.toml",
         "check --upgrade docs/first/counter.pasc docs/first/counter.pasc",
-        "sim examples/paxos/three.toml",
+        "sim servers/paxos/three.toml",
     ] {
         let (code, _, err) = run(args);
         assert!(code == Some(2) && err.contains("the full"), "{args}: {err}");
