@@ -2,6 +2,7 @@
 
 #[path = "f4d0b75/api.rs"]
 mod api;
+mod embedded;
 mod files;
 mod host;
 mod nodes;

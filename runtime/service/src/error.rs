@@ -50,9 +50,7 @@ pub enum Error {
         "a message `{message}` to `self` is waiting, but {obstacle}; keep handling it until none is left, or discard them with `--force-rollback`"
     )]
     MessageWaiting { message: String, obstacle: Obstacle },
-    #[error(
-        "a letter `{message}` is waiting, but {obstacle}; acknowledge it under the earlier program, or discard it with `Program::force_rollback`"
-    )]
+    #[error("a letter `{message}` is waiting, but {obstacle}")]
     LetterWaiting { message: String, obstacle: Obstacle },
 }
 

@@ -105,6 +105,8 @@ def test_memory_usage_is_near_what_a_key_adds(command):
         def used():
             return int(client.info("memory").split("used_memory:")[1].split()[0])
 
+        # The first write makes tables that belong to no key.
+        client.set("first", "write")
         before = used()
         for number in range(1000):
             client.execute_command(*command.format(f"{number:050}").split())

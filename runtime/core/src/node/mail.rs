@@ -144,13 +144,20 @@ impl Core {
             receiver
         } else if self.deliver(driver, PROGRAM, &message)? {
             return Ok(());
-        } else if self.processes.take_rejection().is_some_and(lacks_room) {
-            mail::ROOM.to_owned()
         } else {
-            // The message is dropped, as in a service, unless it was refused because a bit has flipped in it.
-            return Frame::parse(&message)
-                .map(drop)
-                .map_err(|_| Damaged(NAME).into());
+            // A refusal must not come from a bit that has flipped in the message.
+            Frame::parse(&message).map_err(|_| Damaged(NAME))?;
+            let end = self.processes.take_rejection();
+            if end == Some(End::Unhandled) {
+                self.log.frequent(
+                    Level::Warning,
+                    "dropped a message to `self` that no handler accepts",
+                );
+            }
+            if !end.is_some_and(lacks_room) {
+                return Ok(());
+            }
+            mail::ROOM.to_owned()
         };
         let [input, _] = twice(NAME, |_| mail::wait(&queue, &message))?;
         self.tell_mail(driver, &input)

@@ -30,6 +30,7 @@ use pasc_host::machine::Machine;
 use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::salvage::is_damage;
 use pasc_host::store::{Run, Store};
+use pasc_service::Error;
 use std::hint::black_box;
 use std::io;
 use std::sync::Arc;
@@ -500,9 +501,21 @@ fn check_stored_messages(loaded: &mut Loaded) -> Result<(), Failed> {
     let [(program, _), (mail, _)] = &mut loaded.processes[..] else {
         return Err(Failed::Disk(Damaged("the number of processes").into()));
     };
-    pasc_service::mail::takeover(mail.machine(), program.machine().program())
-        .map(drop)
-        .map_err(|error| Failed::Setup(format!("{error}. Nothing was changed")))
+    // A service's errors give advice for the command line.
+    let problem = match pasc_service::mail::takeover(mail.machine(), program.machine().program()) {
+        Ok(_) => return Ok(()),
+        Err(Error::MailboxInUse { owner }) => {
+            format!("the mailbox of `{owner}` has letters, but would no longer be reliable")
+        }
+        Err(Error::MessageWaiting { message, obstacle }) => {
+            format!("a message `{message}` to `self` is waiting, but {obstacle}")
+        }
+        Err(error @ Error::LetterWaiting { .. }) => error.to_string(),
+        Err(error) => return Err(Failed::Setup(error.to_string())),
+    };
+    Err(Failed::Setup(format!(
+        "{problem}. Nothing was changed. Run the earlier program until nothing is waiting, or accept the loss with `Program::force_rollback`"
+    )))
 }
 
 pub(super) fn is_kept(resident: &Resident) -> bool {

@@ -95,7 +95,7 @@ impl Exchange {
     pub(super) async fn next_event(&self, reader: Reader) -> Result<Vec<u8>, Error> {
         {
             let mut state = lock(&self.state);
-            let acknowledgements = state.taken.finish(reader);
+            let acknowledgements = state.taken.finish(Some(reader));
             state.send(&acknowledgements);
         }
         self.wait_for(|state| state.pop_event().or(state.stopped().map(Err)))
@@ -116,9 +116,10 @@ impl Exchange {
         lock(&self.state).is_stopping
     }
 
-    pub(super) fn stop(&self) {
+    /// `reader` is the clone that closes the handle, unless all are gone.
+    pub(super) fn stop(&self, reader: Option<Reader>) {
         let mut state = lock(&self.state);
-        let acknowledgements = state.taken.finish_all();
+        let acknowledgements = state.taken.finish(reader);
         if !std::thread::panicking() {
             state.send(&acknowledgements);
         }

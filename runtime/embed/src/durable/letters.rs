@@ -43,16 +43,13 @@ impl TakenLetters {
         });
     }
 
-    /// Removes and returns the acknowledgements that are due when this reader asks for its next event.
-    pub(super) fn finish(&mut self, reader: Reader) -> Vec<u8> {
+    /// Removes and returns the acknowledgements that are due when this reader asks for its next event, or closes the handle.
+    pub(super) fn finish(&mut self, reader: Option<Reader>) -> Vec<u8> {
         self.0
-            .extract_if(.., |_, taken| taken.reader.is_none_or(|own| own == reader))
+            .extract_if(.., |_, taken| {
+                taken.reader.is_none() || taken.reader == reader
+            })
             .flat_map(|(_, taken)| taken.acknowledgement)
             .collect()
-    }
-
-    pub(super) fn finish_all(&mut self) -> Vec<u8> {
-        let all = std::mem::take(&mut self.0).into_values();
-        all.flat_map(|taken| taken.acknowledgement).collect()
     }
 }

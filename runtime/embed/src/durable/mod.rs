@@ -118,8 +118,8 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     /// Waits for the next event. The changes that led to it are on disk. Each event goes to only one caller, and dropping
     /// the future loses none.
     ///
-    /// If the event is a letter, the next call on the same clone acknowledges it, and so does closing or dropping the last clone.
-    /// After a crash or a panic, the letter comes again. To decide for yourself, use [`keep`](Self::keep).
+    /// If the event is a letter, the next call on the same clone acknowledges it, and so does closing or dropping that clone.
+    /// After a crash, or a panic of the task that owns the clone, the letter comes again. To decide for yourself, use [`keep`](Self::keep).
     pub async fn next_event(&self) -> Result<Event<Reply>, Error> {
         let exchange = self.link.exchange();
         let frame = exchange.next_event(self.link.reader).await?;
@@ -136,7 +136,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     }
 
     /// Removes a letter from its mailbox, and returns once that is on disk. For any other event, and for a letter that is gone
-    /// already, it does nothing.
+    /// already, it does nothing. The event must come from this directory.
     pub fn acknowledge(
         &self,
         event: &Event<Reply>,
@@ -156,7 +156,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     }
 
     /// Keeps a letter in its mailbox until you call [`acknowledge`](Self::acknowledge). If you never do, the letter comes again when
-    /// the directory is next opened. Call this before any work on the letter that can fail or be cancelled.
+    /// the directory is next opened. Call this right after [`next_event`](Self::next_event), whose next call would acknowledge it.
     pub fn keep(&self, event: &Event<Reply>) {
         if let Some(id) = event.id {
             self.link.exchange().with_taken(|taken| taken.forget(id));
@@ -164,9 +164,9 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     }
 
     /// Stops the program for all clones, and waits until the directory is unlocked. If a failure has stopped the program,
-    /// returns that.
+    /// returns that. It acknowledges the last letter of this clone, but none that another clone is still working on.
     pub async fn close(&self) -> Result<(), Error> {
-        self.link.exchange().stop();
+        self.link.exchange().stop(Some(self.link.reader));
         self.link.exchange().ended().await
     }
 }

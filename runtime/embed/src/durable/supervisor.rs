@@ -44,7 +44,7 @@ impl Supervisor {
 
 impl Drop for Supervisor {
     fn drop(&mut self) {
-        self.exchange.stop();
+        self.exchange.stop(None);
         // Waking a task can drop it, and with it the last handle.
         let other = self
             .thread

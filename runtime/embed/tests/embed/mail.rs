@@ -64,7 +64,7 @@ async fn work_and_letters_go_on_after_each_close() {
 }
 
 #[tokio::test]
-async fn a_letter_comes_again_if_it_is_kept_or_its_task_panics() {
+async fn a_letter_comes_again_unless_its_task_has_finished_it() {
     let (payroll, directory) = begin("mail_again", 5).await;
     let kept = expect_slip(&payroll, 1).await;
     payroll.keep(&kept);
@@ -80,7 +80,9 @@ async fn a_letter_comes_again_if_it_is_kept_or_its_task_panics() {
         payroll.acknowledge(&finished).await.unwrap();
     }
     expect_slip(&payroll.clone(), 4).await;
-    drop(payroll);
+    let busy = payroll.clone();
+    expect_slip(&busy, 5).await;
+    payroll.close().await.unwrap();
 
     let payroll = open(&directory).await;
     assert_eq!(expect_slip(&payroll, 1).await, kept);
@@ -134,7 +136,12 @@ async fn another_version_converts_the_waiting_messages_or_changes_nothing() {
     let other_letters = PAYROLL
         .replace("Slip { number", "Slip { bank: 1, number")
         .replacen("bank: 1", "bank: int", 1);
-    for (source, name) in [(&without_work, "`PayNext`"), (&other_letters, "`Slip`")] {
+    let no_mailbox = PAYROLL.replace("reliable mailbox", "//");
+    for (source, name) in [
+        (&no_mailbox, "`bank`"),
+        (&without_work, "`PayNext`"),
+        (&other_letters, "`Slip`"),
+    ] {
         let refused = Payroll::open(program(source), &directory).await.err();
         assert!(
             matches!(&refused, Some(Error::Start(why)) if why.contains(name)),

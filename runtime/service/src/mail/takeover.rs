@@ -2,7 +2,7 @@
 
 use super::{DAMAGED, input};
 use crate::protocol::{PascMailboxSize, PascPost, PascReset};
-use crate::switch::{Receiver, Waiting, convert_messages, waiting_messages};
+use crate::switch::{Receiver, Waiting, check_mailboxes, convert_messages, waiting_messages};
 use crate::{Error, module};
 use pasc_host::machine::Machine;
 use pasc_vm::program::marks::Marks;
@@ -28,6 +28,7 @@ pub fn takeover(mail: &mut Machine, program: &Program) -> Result<Takeover, Error
     let mut discarded = 0;
     if !inbox.is_empty() || !letters.is_empty() {
         let earlier = file::read(&earlier).map_err(|_| Error::UnknownActiveVersion)?;
+        check_mailboxes(mail, &earlier, program)?;
         for (messages, receiver) in [
             (&mut inbox, Receiver::Program),
             (&mut letters, Receiver::Application),
@@ -38,7 +39,7 @@ pub fn takeover(mail: &mut Machine, program: &Program) -> Result<Takeover, Error
         }
     }
 
-    // A mailbox that is no longer declared gets no new letters, but keeps those that it has.
+    // After a forced rollback, a mailbox that is no longer declared gets no new letters, but keeps those that it has.
     let mut sizes = Marks::of(program).mailboxes;
     for letter in &letters {
         sizes

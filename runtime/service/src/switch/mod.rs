@@ -14,7 +14,7 @@ mod stored;
 #[cfg(test)]
 pub(crate) use orders::ACTIONS;
 pub use orders::{Action, Order, PendingSwitch};
-pub(crate) use stored::{Receiver, Waiting, convert_messages, waiting_messages};
+pub(crate) use stored::{Receiver, Waiting, check_mailboxes, convert_messages, waiting_messages};
 
 use crate::protocol::PascActivate;
 use crate::replica::{Notice, notice, notify_module};

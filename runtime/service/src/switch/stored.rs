@@ -94,7 +94,11 @@ pub(super) fn discarded(
 }
 
 /// Refuses to turn a reliable mailbox that has letters into an ordinary one, which may drop them.
-fn check_mailboxes(machine: &mut Machine, old: &Program, new: &Program) -> Result<(), Error> {
+pub(crate) fn check_mailboxes(
+    machine: &mut Machine,
+    old: &Program,
+    new: &Program,
+) -> Result<(), Error> {
     let reliable = Marks::of(new).mailboxes;
     for owner in Marks::of(old).mailboxes.into_keys() {
         if !reliable.contains_key(&owner) && !forces_rollback(new) {
