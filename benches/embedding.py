@@ -1,5 +1,7 @@
 #!/usr/bin/env python3
-"""Builds the README's Rust example from cold, in Cargo's debug profile, and reports its crates and the processor time."""
+"""Builds the README's Rust example from cold, in Cargo's debug profile, and reports its crates and the processor time.
+
+It downloads nothing, so run `cargo fetch` in each checkout first."""
 
 import argparse
 import re
@@ -33,7 +35,7 @@ def measure(checkout: Path, folder: Path) -> None:
     shutil.copy(ROOT / "runtime/embed/counter.pasc", folder)
     shutil.copy(checkout / "Cargo.lock", folder)
     before = processor_seconds()
-    built = subprocess.run(["cargo", "build", "--timings", "--target-dir=target"], cwd=folder, capture_output=True, text=True)
+    built = subprocess.run(["cargo", "build", "--offline", "--timings", "--target-dir=target"], cwd=folder, capture_output=True, text=True)
     seconds = processor_seconds() - before
     if built.returncode or subprocess.check_output(folder / "target/debug/counter", cwd=folder) != b"2\n":
         raise SystemExit(f"error: the example does not work with {checkout}\n{built.stderr}")

@@ -151,6 +151,7 @@ LONG = {
         "benches/storage.py 20",
         "benches/traces.py --messages 1000 --rounds 1",
         "benches/everyday.py --rounds 1",
+        "benches/embedding.py",
         "benches/files.py --megabytes 1",
         "benches/whole_run.py --samples 40",
         "benches/deploys.py --entries 100000",

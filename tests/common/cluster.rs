@@ -86,7 +86,8 @@ impl Cluster {
 
     /// The first word is the subcommand, which gets the cluster file as its first argument.
     pub(crate) fn command(&self, words: &str) -> Command {
-        let mut args: Vec<&str> = words.split_whitespace().collect();
+        let words = super::split_words(words);
+        let mut args = Vec::from_iter(words.iter().map(String::as_str));
         args.insert(1, &self.file);
         let mut command = command(&args);
         command.current_dir(&self.working_directory);

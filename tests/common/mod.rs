@@ -169,6 +169,19 @@ pub(crate) fn copy_folder(from: &Path, to: &Path) {
     }
 }
 
+/// Splits a command line at its spaces, except within single quotes.
+pub(crate) fn split_words(line: &str) -> Vec<String> {
+    let mut is_quoted = false;
+    let words = line.split(|character| {
+        is_quoted ^= character == '\'';
+        character == ' ' && !is_quoted
+    });
+    words
+        .filter(|word| !word.is_empty())
+        .map(|word| word.replace('\'', ""))
+        .collect()
+}
+
 /// The folder of an example or a server. Those of the servers in `examples/` hold only links, which a checkout may lack.
 pub(crate) fn home(name: &str) -> String {
     let is_server = root().join("servers").join(name).is_dir();

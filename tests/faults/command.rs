@@ -161,7 +161,7 @@ fn an_option_that_would_be_given_in_vain_is_refused() {
         (&["--mutate"], &[0, 1, 3, 4]),
         (&["--replay", "1:2:jump:0"], &[0]),
         (&["--resume", "kept"], &[0, 1, 3, 4, 5]),
-        (&["--json", "x.json"], &[3, 4, 5]),
+        (&["--report", "x.json"], &[3, 4, 5]),
         (&["--html", "x.html"], &[3, 4, 5]),
     ] {
         for row in rows {

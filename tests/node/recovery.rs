@@ -89,7 +89,8 @@ fn what_a_node_received_can_be_run_again() {
     }
     assert_eq!(node.stop(), Some(0));
     // Random numbers are the same, too.
-    let ran = pasc(&command.split(' ').collect::<Vec<_>>());
+    let words = crate::common::split_words(&command);
+    let ran = pasc(&Vec::from_iter(words.iter().map(String::as_str)));
     let sent: Vec<&str> = ran.out.lines().collect();
     assert_eq!((ran.code, sent.len()), (0, 3), "{}", ran.err);
     assert!(

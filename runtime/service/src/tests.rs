@@ -84,7 +84,7 @@ fn the_gateway_declares_its_messages_as_the_table_does() {
 fn the_built_mail_program_is_current_and_declares_its_messages_as_the_table_does() {
     let name = "embedded_mail.pasc";
     let source = SourceFile::new(name, read(name).unwrap()).with_used_files(read);
-    let compiled = pasc_lang::compile_once(&source, false).unwrap();
+    let compiled = pasc_lang::compile(&source).unwrap().program;
     let built = pasc_vm::file::read(crate::mail::BUILT).unwrap();
     assert!(
         built.identity() == compiled.identity(),

@@ -107,7 +107,7 @@ fn damaged_backups_are_refused_and_change_nothing() {
         cluster.expect("restore bad --replace", 5, says);
     }
     let other = text(&root().join("examples/counter/counter.pasc"));
-    let other = format!("--set process.store.program={other}");
+    let other = format!("--set process.store.program='{other}'");
     cluster.expect(
         &format!("backup good --check {other}"),
         5,

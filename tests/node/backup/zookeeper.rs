@@ -131,7 +131,7 @@ fn a_single_server_is_restored_elsewhere() {
     let (mut old, mut new) = (single("single"), single("single_new"));
     old.launch(&[1], "");
     let (backup, session) = write_around_backup(&mut old, 1);
-    new.expect(&format!("restore {backup}"), 0, "restored");
+    new.expect(&format!("restore '{backup}'"), 0, "restored");
     new.launch(&[1], "");
     assert_restored(&new, 1, &session);
 }

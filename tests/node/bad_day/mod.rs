@@ -32,7 +32,9 @@ impl Cluster {
         );
         file(folder, "cluster.toml", text);
         cluster.environment = vec![
-            ("LD_PRELOAD", folder.join("faults.so")),
+            // A path in `LD_PRELOAD` cannot have spaces.
+            ("LD_LIBRARY_PATH", folder.clone()),
+            ("LD_PRELOAD", "faults.so".into()),
             ("FAULTS", folder.clone()),
         ];
         cluster.prefix = "p";

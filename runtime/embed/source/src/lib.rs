@@ -2,7 +2,6 @@
 #![doc(hidden)]
 
 use pasc_lang::SourceFile;
-use std::fs::read_to_string;
 use std::path::{Path, PathBuf};
 
 /// Without optimisation, deeply nested programs need more stack than a usual thread has.
@@ -28,7 +27,12 @@ pub fn build_file(name: &str, path: &Path) -> Result<Built, String> {
 }
 
 pub fn build_text(name: &str, text: &str) -> Result<Vec<u8>, String> {
-    on_large_stack(|| compile(name, &SourceFile::new(name, text).with_used_files(|_| None)))
+    on_large_stack(|| {
+        compile(
+            name,
+            &SourceFile::new(name, without_mark(text)).with_used_files(|_| None),
+        )
+    })
 }
 
 fn on_large_stack<T: Send>(work: impl FnOnce() -> Result<T, String> + Send) -> Result<T, String> {
@@ -58,14 +62,23 @@ fn compile(name: &str, source: &SourceFile) -> Result<Vec<u8>, String> {
 /// A program with its modules, and the paths of them all.
 fn read(name: &str, path: &Path) -> Result<(SourceFile, Vec<PathBuf>), String> {
     let text =
-        read_to_string(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
+        read_text(path).map_err(|error| format!("cannot read {}: {error}", path.display()))?;
     let mut files = vec![path.to_owned()];
     let source = SourceFile::new(name, text).with_used_files(|module| {
         let file = path.with_file_name(module);
         let is_source = module.ends_with(".pasc") && file.is_file();
-        let text = is_source.then(|| read_to_string(&file))?.ok()?;
+        let text = is_source.then(|| read_text(&file))?.ok()?;
         files.push(file);
         Some(text)
     });
     Ok((source, files))
+}
+
+fn read_text(path: &Path) -> std::io::Result<String> {
+    Ok(without_mark(&std::fs::read_to_string(path)?).to_owned())
+}
+
+/// Editors on Windows may begin a file with a byte order mark.
+fn without_mark(text: &str) -> &str {
+    text.strip_prefix('\u{feff}').unwrap_or(text)
 }
