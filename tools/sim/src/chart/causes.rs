@@ -4,8 +4,8 @@ use super::{Chart, MOST_ROWS, What};
 use crate::log::Sort;
 use std::collections::{BTreeMap, BTreeSet};
 
-/// How many messages back a chain of causes goes.
-const MAX_HOPS: usize = 8;
+/// How many inputs are shown as the causes of one row.
+const MAX_CAUSES: usize = 8;
 
 /// Indices of rows.
 pub(super) type Selection = BTreeSet<usize>;
@@ -45,11 +45,7 @@ impl Chart {
         let (mut chosen, mut inputs) = (Selection::new(), Selection::new());
         for blamed in self.blamed() {
             chosen.extend([blamed, blamed + 1]);
-            let earlier = |input: &usize| match self.rows[*input].what {
-                What::Message { row, .. } => self.input_before(row),
-                _ => None,
-            };
-            inputs.extend(std::iter::successors(self.input_before(blamed), earlier).take(MAX_HOPS));
+            inputs.extend(self.causes_of(blamed));
         }
         chosen.extend(&inputs);
         let (first, last) = (*chosen.first()?, *chosen.last()?);
@@ -57,8 +53,9 @@ impl Chart {
         chosen.extend((first..last).filter(|index| {
             match self.rows[*index].what {
                 What::Lost { row, .. } => self
-                    .input_before(row)
-                    .is_some_and(|it| inputs.contains(&it)),
+                    .possible_inputs(row)
+                    .iter()
+                    .any(|it| inputs.contains(it)),
                 What::Mark {
                     sort: Sort::Timer | Sort::Asked | Sort::Answered,
                     ..
@@ -125,10 +122,48 @@ impl Chart {
             .collect()
     }
 
-    /// The input that a process was handling when it sent a message or made a mark.
+    /// The inputs that led to a row, from the nearest backwards.
+    fn causes_of(&self, row: usize) -> Selection {
+        let mut causes = Selection::new();
+        let mut pending = Selection::from_iter(self.possible_inputs(row));
+        while causes.len() < MAX_CAUSES
+            && let Some(input) = pending.pop_last()
+        {
+            causes.insert(input);
+            if let What::Message { row, .. } = self.rows[input].what {
+                pending.extend(self.possible_inputs(row));
+            }
+        }
+        causes
+    }
+
+    /// The inputs whose handlers can have made a row. A message that leaves after the time of the last input has waited for the
+    /// disk. The log does not say which handler sent it, so all inputs since the process last sent something count.
+    fn possible_inputs(&self, row: usize) -> Vec<usize> {
+        let Some(last) = self.input_before(row) else {
+            return Vec::new();
+        };
+        let sender = match self.rows[row].what {
+            What::Sent { from, .. } if self.rows[last].time < self.rows[row].time => from,
+            _ => return vec![last],
+        };
+        let is_sending =
+            |row: &usize| matches!(self.rows[*row].what, What::Sent { from, .. } if from == sender);
+        let since = (0..=last).rev().take_while(|row| !is_sending(row));
+        since
+            .filter(|row| self.is_input_of(sender, *row))
+            .take(MAX_CAUSES)
+            .collect()
+    }
+
+    /// The last input of a process before it sent a message or made a mark.
     fn input_before(&self, row: usize) -> Option<usize> {
         let process = self.rows[row].what.ends().next()?;
-        self.rows[..row].iter().rposition(|row| match row.what {
+        (0..row).rfind(|row| self.is_input_of(process, *row))
+    }
+
+    fn is_input_of(&self, process: usize, row: usize) -> bool {
+        match self.rows[row].what {
             What::Message { to, .. } => to == process,
             What::Mark {
                 at,
@@ -136,7 +171,7 @@ impl Chart {
                 ..
             } => at == process,
             _ => false,
-        })
+        }
     }
 
     /// The beginnings of the partitions that are in force. Both rows of a partition begin with its number.
@@ -154,5 +189,46 @@ impl Chart {
             }
         }
         open.into_values()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::chart::Row;
+
+    #[test]
+    fn a_message_that_waited_for_the_disk_keeps_its_cause() {
+        let sent = |from| What::Sent {
+            from,
+            to: Some(1 - from),
+            label: String::new(),
+        };
+        let came = |row| What::Message {
+            from: 0,
+            to: 1,
+            sent: 0,
+            row,
+            label: String::new(),
+        };
+        let causes = |time| {
+            let rows = [
+                (0, sent(0)),
+                (0, sent(0)),
+                (1, came(0)),
+                (2, came(1)),
+                (time, sent(1)),
+            ];
+            let rows = rows.map(|(time, what)| Row { time, what }).to_vec();
+            Vec::from_iter(
+                Chart {
+                    names: Vec::new(),
+                    rows,
+                }
+                .causes_of(4),
+            )
+        };
+        assert_eq!(causes(2), [3]);
+        assert_eq!(causes(3), [2, 3]);
     }
 }
