@@ -487,7 +487,7 @@ mod campaigns {
             "<h2>plain --only memory</h2>",
             "<h2>hardened --only memory</h2>",
             "weighted by run time",
-            "Clopper-Pearson",
+            "with 95 % confidence",
             "--level native --mode hardened --only memory --samples 20",
         ] {
             assert!(page.contains(part), "{part}");

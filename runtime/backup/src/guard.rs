@@ -1,4 +1,4 @@
-//! The checks that every restore must pass, whatever its source and its server. `--force` overrides all of them.
+//! The checks that every restore must pass, whatever its source and its server. `--force` overrides these three:
 //!
 //! 1. It must not undo a cluster that still serves, or the writes that a running member of its own cluster holds.
 //! 2. Its list of members must not be able to form a second cluster beside the members of a directory that it replaces.
