@@ -65,10 +65,14 @@ const SERVICE: &str = "use std.service\nrecord State { count: int = 0 }\n\
 /// What a program compiles to, without where that comes from.
 fn compiled(path: &Path, text: &str) -> Option<Program> {
     let modules = modules(path.parent().unwrap(), text);
-    // This module compiles only as a part of the standard library, for a program that uses it.
-    let text = match path.ends_with("stdlib/service.pasc") {
-        true => SERVICE,
-        false => text,
+    // The standard library has rights that other files lack, so its modules compile for a program that uses them.
+    let user = format!("use std.{}", path.file_stem().unwrap().display());
+    let text = if path.ends_with("stdlib/service.pasc") {
+        SERVICE
+    } else if path.parent().unwrap().ends_with("../stdlib") {
+        &user
+    } else {
+        text
     };
     // A module may use this file by its name.
     let name = path.file_name().unwrap().to_string_lossy();

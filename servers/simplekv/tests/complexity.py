@@ -21,6 +21,8 @@ CHEAP = """
 SET s 1; GET s; INCR s; DECR s; INCRBY s 2; DECRBY s 2; GETSET s 1; GETEX s EX 100; GETDEL s; SETNX s 1
 INCRBYFLOAT s 0.5; SETEX s 100 1; PSETEX s 100000 1; MSET s 1; MSETNX s 1; MGET s hash list; SETRANGE s 0 2
 APPEND string x; STRLEN string; GETRANGE string 5 9; SUBSTR string -9 -5; SETNX string x; SET string x NX
+BITFIELD s INCRBY u16 #3 1; BITFIELD string GET u8 80000; BITFIELD_RO string GET u8 80000
+MEMORY USAGE string; MEMORY USAGE hash; MEMORY USAGE set; MEMORY USAGE zset; MEMORY USAGE list; MEMORY USAGE stream
 HSET hash 5 1; HMSET hash 5 2; HSETNX hash 5 3; HDEL hash 5; HINCRBY hash 5 1; HINCRBYFLOAT hash 6 0.5
 HGET hash 5; HMGET hash 5 6; HLEN hash; HEXISTS hash 5; HSTRLEN hash 5; HGETALL h; HKEYS h; HVALS h
 HRANDFIELD hash; HRANDFIELD hash 2 WITHVALUES; HRANDFIELD hash -2
@@ -61,8 +63,8 @@ CONFIG SET maxmemory-policy allkeys-lru; HGET hash 5; STRLEN string; HSET hash 5
 DEL hash stream; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
 """
 
-# These have to exceed the limit, or it would prove nothing. Unlike in Redis, SETRANGE copies a string unless it only appends.
-EXPENSIVE = ["LPOS list y", "KEYS nothing", "COPY string result REPLACE", "SETRANGE string 5 x"]
+# These have to exceed the limit, or it would prove nothing. Unlike in Redis, a write inside a string copies it.
+EXPENSIVE = ["LPOS list y", "KEYS nothing", "COPY string result REPLACE", "SETRANGE string 5 x", "BITFIELD string INCRBY u4 4 1"]
 
 # FLUSHALL visits every table, EVALSHA is EVAL with a lookup, and QUIT would end the line.
 UNCHECKED = {"FLUSHALL", "EVALSHA", "EVALSHA_RO", "QUIT"}

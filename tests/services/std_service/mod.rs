@@ -113,11 +113,12 @@ fn the_log_goes_on_after_runaway_commands_and_a_restart() {
             .args(["-X", "utf8", "-c", CALLS])
             .current_dir(&project);
         let output = python.output().unwrap();
+        // Only `spin` reaches the limit on instructions. `allocate` and `fill` run out of memory, which an attempt catches.
         let expected = format!(
             "{}\n{}{}None\n\\\\\n{}\nerror: größe\n",
             before + 1,
-            "failed: the command exceeded a limit\n".repeat(2),
-            "failed: the command failed\n".repeat(3),
+            "failed: the command exceeded a limit\n",
+            "failed: the command failed\n".repeat(4),
             before + 2
         );
         let errors = String::from_utf8_lossy(&output.stderr);
