@@ -208,7 +208,7 @@ fn a_restored_cluster_has_every_acknowledged_command() {
 #[ignore = "second tier: slow"]
 fn stores_keep_their_data_if_all_nodes_crash_together() {
     let args = "three.toml --set disk.group_commit=true --set faults.asc=0 \
-        --set faults.partitions=0 --set faults.crashes=9 --set faults.at_most_down=3";
+        --set faults.partitions=0 --set faults.crashes=30 --set faults.at_most_down=3";
     // Their state is all volatile, so nothing would make the node save it. About one seed in five shows that.
     let (code, report) = runs(&format!(
         "{args} --seeds 40 --set process.store.defer_volatile=true"
