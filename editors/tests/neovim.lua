@@ -194,16 +194,21 @@ local function run()
     expect_listed(handler, "<Bslash>s" .. name .. "<CR>", declared)
     if not is_broken then rename_and_back(declared, name, call) end
 
-    -- A change in one unsaved file is an error in another, until it is undone.
+    -- A change in one unsaved file is an error in another, until it is undone. Syntax errors hide that error until they are fixed.
     go_to(declared)
     local line, caller = api.nvim_get_current_line(), vim.fn.bufnr(call.file)
     local function is_reported()
       return #vim.tbl_filter(function(it) return it.lnum == call.row - 1 end, errors(caller)) > 0
     end
     api.nvim_set_current_line((line:gsub("%(", "(extra: int, ", 1)))
+    for _, place in ipairs(places) do
+      go_to(place)
+      if lines()[#lines()] == BROKEN[#BROKEN] then api.nvim_buf_set_lines(0, -1 - #BROKEN, -1, true, {}) end
+    end
+    go_to(declared)
     wait("the error in the calling file", is_reported)
     api.nvim_set_current_line(line)
-    wait("the error to go away", function() return not is_reported() and (is_broken or #errors(nil) == 0) end)
+    wait("the error to go away", function() return #errors(nil) == 0 end)
     io.stderr:write(is_broken and "with syntax errors: ok\n" or "without errors: ok\n")
   end
 end
