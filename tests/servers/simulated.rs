@@ -48,6 +48,18 @@ fn clusters_keep_their_guarantees_under_faults() {
 
 #[test]
 #[ignore = "second tier: slow"]
+fn no_second_disk_is_damaged_while_a_node_cannot_read_its_files() {
+    let ran = pasc(&[
+        "sim",
+        "servers/zookeeper/tests/disks.toml",
+        "--seed",
+        "99000184",
+    ]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}
+
+#[test]
+#[ignore = "second tier: slow"]
 fn clusters_survive_stale_files_flushes_and_small_memory_limits() {
     for name in [
         "zookeeper/tests/sim-files",

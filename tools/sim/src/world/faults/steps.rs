@@ -85,6 +85,9 @@ impl World<'_> {
         let share = step.at.0 as f64 / self.cluster.config.faults.within.0 as f64;
         let has_come = self.time >= step.at.0
             || self.outcome.operations as f64 > 0.9 * share * f64::from(self.schedule.total());
+        // A node that cannot read its files waits for its peers, even after the time that its fault was given.
+        let is_other_unreadable =
+            |node: usize| node != step.node && self.nodes[node].unreadable_since.is_some();
         has_come
             && match step.act {
                 Act::PowerCut { everywhere: true } => {
@@ -94,6 +97,7 @@ impl World<'_> {
                     self.nodes[step.node].troubles > 0
                         && self.faults.plot.active as u32 == self.nodes[step.node].troubles
                         && !self.nodes.iter().any(|node| node.is_impaired)
+                        && !(0..self.nodes.len()).any(is_other_unreadable)
                         || self.can_spare(step.node)
                 }
             }
