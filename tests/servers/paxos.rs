@@ -140,6 +140,7 @@ fn what_was_wrong_in_these_runs_is_right() {
         "tests/heal.toml --seed 527",
         "tests/heal.toml --seed 9110799",
         "tests/rejoin.toml --seed 509",
+        "tests/copies.toml --seed 99001360",
     ] {
         let (code, report) = sim(run);
         assert_eq!((code, kind(&report)), (0, "nothing"), "{run}: {report}");
