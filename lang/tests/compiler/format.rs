@@ -65,7 +65,7 @@ const SERVICE: &str = "use std.service\nrecord State { count: int = 0 }\n\
 /// What a program compiles to, without where that comes from.
 fn compiled(path: &Path, text: &str) -> Option<Program> {
     let modules = modules(path.parent().unwrap(), text);
-    // The standard library has rights that other files lack, so its modules compile for a program that uses them.
+    // Standard modules can call private native functions, so they are compiled through a program that imports them.
     let user = format!("use std.{}", path.file_stem().unwrap().display());
     let text = if path.ends_with("stdlib/service.pasc") {
         SERVICE

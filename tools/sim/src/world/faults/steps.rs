@@ -85,7 +85,7 @@ impl World<'_> {
         let share = step.at.0 as f64 / self.cluster.config.faults.within.0 as f64;
         let has_come = self.time >= step.at.0
             || self.outcome.operations as f64 > 0.9 * share * f64::from(self.schedule.total());
-        // A node that cannot read its files waits for its peers, even after the time that its fault was given.
+        // A node that cannot read its files may still be waiting for its peers after its fault has ended.
         let is_other_unreadable =
             |node: usize| node != step.node && self.nodes[node].unreadable_since.is_some();
         has_come
