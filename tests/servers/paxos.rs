@@ -134,13 +134,14 @@ fn what_was_wrong_in_these_runs_is_right() {
         assert_eq!((code, kind(&report)), (0, "nothing"), "{seed}: {report}");
     }
     // An application saved the state that had made it stop, so it stopped again after each restart; others deleted a checkpoint
-    // that was still needed.
+    // that was still needed; an election waited for a member that could not hear.
     for run in [
         "tests/heal.toml --seed 44",
         "tests/heal.toml --seed 527",
         "tests/heal.toml --seed 9110799",
         "tests/rejoin.toml --seed 509",
         "tests/copies.toml --seed 99001360",
+        "tests/bad-day.toml --seed 99000818",
     ] {
         let (code, report) = sim(run);
         assert_eq!((code, kind(&report)), (0, "nothing"), "{run}: {report}");
