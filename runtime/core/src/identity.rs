@@ -12,6 +12,9 @@
 //! restore have it too. So until it has settled, a restored node refuses every node that knew it under another token, and the cluster
 //! that its directory belonged to. The unsettled nodes that it meets refuse these as well.
 //!
+//! A node that the earlier restore never reached would fit both. So for a moment after its start, a restored node joins a peer only if it
+//! has itself heard the members that this peer knows, under the same tokens. It thus joins the later restore, whichever answers first.
+//!
 //! `membership.rs` decides when to settle, and `rivals.rs` what happens if two clusters meet.
 
 use crate::refusal::Refusal;
@@ -50,6 +53,47 @@ pub struct Identity {
     /// Sent, but never saved. It is absent if the node runs an earlier release, or if none of its processes votes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) standing: Option<Box<Standing>>,
+    /// Sent, but never saved.
+    #[serde(default, skip_serializing_if = "RollCall::is_over")]
+    pub(crate) roll_call: RollCall,
+}
+
+/// While a restored node chooses its peers: each listed member, with its token once it has been heard.
+#[derive(Clone, Default, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
+pub(crate) struct RollCall(BTreeMap<String, Option<String>>);
+
+impl RollCall {
+    pub(crate) fn new(own: &Identity, members: impl Iterator<Item = String>) -> RollCall {
+        match own.is_continued() && !own.settled && !own.knows_peers() {
+            true => RollCall(members.map(|member| (member, None)).collect()),
+            false => RollCall::default(),
+        }
+    }
+
+    pub(crate) fn is_over(&self) -> bool {
+        self.0.is_empty()
+    }
+
+    pub(crate) fn note(&mut self, member: &Identity) {
+        if let Some(token) = self.0.get_mut(&member.node) {
+            *token = Some(member.token.clone());
+        }
+    }
+
+    /// Checks that the other members whom a peer knows still have the same tokens.
+    pub(crate) fn check(&self, peer: &Identity) -> Result<(), Refusal> {
+        let is_unconfirmed = |(member, heard): &(&String, &Option<String>)| {
+            let known = peer.tokens_of(member);
+            let is_confirmed = heard.as_ref().is_some_and(|token| known.contains(&token));
+            **member != peer.node && !known.is_empty() && !is_confirmed
+        };
+        match self.0.iter().find(is_unconfirmed) {
+            Some((member, _)) if peer.is_continued() => Err(Refusal::RollCall {
+                awaited: member.clone(),
+            }),
+            _ => Ok(()),
+        }
+    }
 }
 
 /// The members of a node's cluster as that node sees them, by the names of their nodes.
@@ -108,6 +152,7 @@ impl Identity {
             replaced: BTreeMap::new(),
             is_disputed: false,
             standing: None,
+            roll_call: RollCall::default(),
         }
     }
 
@@ -241,7 +286,7 @@ impl Identity {
     /// Checks that another node may belong to the same cluster.
     pub fn check(&self, other: &Identity) -> Result<(), Refusal> {
         self.check_backup(other).and(other.check_backup(self))?;
-        self.check_restores(other).and(other.check_restores(self))?;
+        self.check_restores(other)?;
         let is_same = match self.settled && other.settled {
             true => self.shares_founder(other),
             // An embedder need not name its cluster.
@@ -304,22 +349,29 @@ impl Identity {
         }
     }
 
-    /// Refuses a node from an earlier restore of the same backup.
+    /// Keeps two restores of the same backup apart.
     fn check_restores(&self, other: &Identity) -> Result<(), Refusal> {
-        if other.backup.is_none() {
+        if self.backup.is_none() || other.backup.is_none() {
             return Ok(());
         }
-        let is_outdated = |(node, token): &(&String, &String)| {
-            let known = other.tokens_of(node);
-            !known.is_empty() && !known.contains(token)
-        };
-        let outdated = self.restored.iter().find(is_outdated).map(|it| it.0);
-        let mut founders = other.founders.iter();
-        match outdated.or_else(|| founders.find_map(|(token, _)| self.replaced.get(token))) {
+        let orders = [(self, other), (other, self)];
+        // A replaced directory shows which restore is the later one. Different tokens may only show that there are two.
+        let by_directory = orders.iter().filter_map(|(later, earlier)| {
+            let mut tokens = earlier.founders.iter().map(|(token, _)| token);
+            Some((tokens.find_map(|it| later.replaced.get(it))?, earlier))
+        });
+        let by_token = orders.iter().filter_map(|(one, another)| {
+            let (node, _) = one.restored.iter().find(|(node, token)| {
+                let known = another.tokens_of(node);
+                !known.is_empty() && !known.contains(token)
+            })?;
+            Some((node, if *node == another.node { one } else { another }))
+        });
+        match by_directory.chain(by_token).next() {
             None => Ok(()),
-            Some(restored) => Err(Refusal::EarlierRestore {
+            Some((restored, earlier)) => Err(Refusal::EarlierRestore {
                 restored: restored.clone(),
-                node: other.node.clone(),
+                node: earlier.node.clone(),
             }),
         }
     }
@@ -499,6 +551,26 @@ mod tests {
             assert_eq!(second.check(&restored("e")), Ok(()));
         }
         assert_eq!(restored("c").check(&first), Ok(()));
+    }
+
+    #[test]
+    fn a_node_that_fits_two_restores_joins_the_later_one() {
+        let restored = |node| Identity::restored("prod", node, "1", true, token());
+        let (mut earlier, first, again) = (restored("a"), restored("b"), restored("b"));
+        earlier.meet(&first);
+        let refusal = Err(Refusal::EarlierRestore {
+            restored: "b".to_owned(),
+            node: "a".to_owned(),
+        });
+        assert_eq!(earlier.check(&again), refusal);
+        assert_eq!(again.check(&earlier), refusal);
+
+        let mut roll_call = RollCall::new(&restored("c"), ["a", "b"].map(String::from).into_iter());
+        assert!(roll_call.check(&earlier).is_err());
+        roll_call.note(&again);
+        assert!(roll_call.check(&earlier).is_err() && roll_call.check(&again).is_ok());
+        roll_call.note(&first);
+        assert_eq!(roll_call.check(&earlier), Ok(()));
     }
 
     #[test]

@@ -14,7 +14,7 @@
 //! process speaks for a member, and `roles.rs` what follows from the stored list of members.
 
 use crate::claims::{CLAIM_LIFETIME, Claims};
-use crate::identity::{DiskState, Identity, Standing};
+use crate::identity::{DiskState, Identity, RollCall, Standing};
 use crate::logbook::Logbook;
 use crate::refusal::Refusal;
 use crate::rivals::{Rivals, claims, is_established};
@@ -34,7 +34,7 @@ use std::time::Duration;
 const FOUNDING: Duration = Duration::from_secs(2);
 /// How long it waits with `--bootstrap`, where it will then serve without the others.
 const BOOTSTRAP: Duration = Duration::from_secs(5);
-/// How long an empty node listens for a claimant. Other nodes try to connect once a second.
+/// How long an empty node listens for a claimant, and a restored one for its members. Other nodes try to connect once a second.
 const LISTENING: Duration = Duration::from_secs(2);
 
 pub struct Membership {
@@ -70,6 +70,7 @@ pub struct Membership {
     claimant: Option<String>,
     /// The nodes whose latest identity says that they are free to found a cluster.
     ready_to_found: BTreeSet<String>,
+    roll_call: RollCall,
     rivals: Rivals,
     /// The nodes of a rival cluster, if this node must stop because of them.
     winning_rivals: Option<BTreeSet<String>>,
@@ -77,6 +78,12 @@ pub struct Membership {
     notes: Option<Arc<Notes>>,
     system: Arc<dyn System>,
     log: Logbook,
+}
+
+/// Both ends of a link apply both roll calls. Otherwise, one could take the token of a node that then joins another cluster.
+fn call_roll(roll_call: &mut RollCall, own: &Identity, other: &Identity) -> Result<(), Refusal> {
+    roll_call.note(other);
+    roll_call.check(other).and(other.roll_call.check(own))
 }
 
 /// Covers the settings, which never change.
@@ -111,6 +118,7 @@ impl Membership {
             .filter(|peer| peer.has_disk)
             .map(|peer| &peer.name);
         Membership {
+            roll_call: RollCall::new(identity.unchecked(), peers.clone().cloned()),
             must_announce_backup: identity.unchecked().is_continued(),
             identity,
             voters: peers
@@ -175,6 +183,7 @@ impl Membership {
                 twins: self.claims.twins(self.system.uptime()),
             })
             .map(Box::new);
+        identity.roll_call = self.roll_call.clone();
         Ok(identity)
     }
 
@@ -186,6 +195,7 @@ impl Membership {
     ) -> Result<Result<(), Refusal>, Damaged> {
         let own = self.identity.get()?;
         let checked = own.check_caller(other, wanted);
+        let checked = checked.and_then(|()| call_roll(&mut self.roll_call, own, other));
         // An empty node must not adopt the identity of a node that it does not list. With its shorter list, it could then form a
         // second majority under the same identity, and no check could tell the two apart.
         if checked.is_ok() && self.is_provisional()? && !self.peers.contains(&other.node) {
@@ -223,6 +233,9 @@ impl Membership {
             return Ok(Err(why));
         }
         self.claims.note_answer(other, place);
+        if let Err(why) = call_roll(&mut self.roll_call, own, other) {
+            return Ok(Err(why));
+        }
         let mut twins = other.standing.iter().flat_map(|it| &it.twins);
         let Some(twin) = twins.find(|it| it.run == self.run) else {
             return Ok(Ok(()));
@@ -421,7 +434,7 @@ impl Membership {
             Refusal::Unconfirmed { is_overdue, .. } if *is_overdue => self
                 .log
                 .remind(Level::Warning, &format!("refused {whom}: {why}")),
-            Refusal::Unconfirmed { .. } => {}
+            _ if why.is_brief() => {}
             // This node has taken over the address of one that has left.
             Refusal::WrongNode { wanted, .. } if self.has_left(wanted) => {}
             _ => self.note_refusal(whom, &why.to_string()),
@@ -470,8 +483,13 @@ impl Membership {
         }
         identity.is_disputed &= self.is_listening() || self.winning_rivals.is_some();
         let has_changed = self.change(|own| *own = identity)?;
+        let was_choosing = !self.roll_call.is_over();
+        if other.is_some() || !self.is_listening() {
+            self.roll_call = RollCall::default();
+        }
         // An empty node sends its identity on each tick, because `must_wait` changes with time alone.
         Ok(has_changed
+            || was_choosing
             || other.is_none() && self.listens_since.is_some() && self.is_provisional()?)
     }
 

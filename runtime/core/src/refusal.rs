@@ -44,6 +44,10 @@ pub enum Refusal {
     )]
     EarlierRestore { restored: String, node: String },
     #[error(
+        "a restored node first waits a moment for {awaited}, which may have been restored again"
+    )]
+    RollCall { awaited: String },
+    #[error(
         "{node} has data of unknown origin: its directory lacks the identity that {node} had before. \
          Put the right directory back, or move this one aside so that {node} copies the data from its peers"
     )]
@@ -75,6 +79,18 @@ pub enum Refusal {
 }
 
 impl Refusal {
+    /// Whether it ends by itself within moments, and so is no error.
+    pub fn is_brief(&self) -> bool {
+        matches!(
+            self,
+            Refusal::RollCall { .. }
+                | Refusal::Unconfirmed {
+                    is_overdue: false,
+                    ..
+                }
+        )
+    }
+
     /// Whether the verdict depends on who answers at the caller's address, which the node should therefore ask again.
     pub fn needs_answer(&self) -> bool {
         matches!(self, Refusal::Unconfirmed { .. } | Refusal::Twin { .. })

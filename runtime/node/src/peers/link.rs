@@ -407,15 +407,14 @@ impl Link {
                 return Ok(None);
             }
         };
-        self.refusal = membership
-            .check_callee(&other, self.node(), &self.place())?
-            .err()
-            .map(|it| it.to_string());
+        let checked = membership.check_callee(&other, self.node(), &self.place())?;
+        let lasting = checked.as_ref().err().filter(|why| !why.is_brief());
+        self.refusal = lasting.map(|why| why.to_string());
         if let Some(why) = &self.refusal {
             if !membership.is_outside(self.node()) {
                 membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
             }
-        } else if let Some(progress) = welcome {
+        } else if let Some(progress) = welcome.filter(|_| checked.is_ok()) {
             self.start_sending(true, progress)?;
             return Ok(Some(other));
         }

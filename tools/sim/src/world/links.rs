@@ -218,7 +218,9 @@ impl World<'_> {
         let is_accepted = self.drive(from, |core, wires| {
             let checked = core.membership.check_callee(&answer, name, &place)?;
             if let Err(why) = &checked {
-                core.membership.note_refusal(name, &why.to_string());
+                if !why.is_brief() {
+                    core.membership.note_refusal(name, &why.to_string());
+                }
                 wires.world.nudge(from);
             } else if is_welcome {
                 wires.world.learn(from, &mut core.membership, &answer)?;
