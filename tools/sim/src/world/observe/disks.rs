@@ -1,7 +1,7 @@
 //! Looks at what the disks hold, and at the changes that must be on them.
 
 use super::World;
-use crate::computer::lock;
+use crate::computer::{Disk, lock};
 use crate::judge::{ClusterEvent, Event, Nodes, ProcessEvent, Record};
 use crate::service::MAX_MEMBERS;
 use crate::world::start::DIRECTORY;
@@ -72,23 +72,28 @@ impl World<'_> {
         }
     }
 
+    /// Whether a test holds for the disk with the directory that a node uses, or for the one with its other directory.
+    fn on_any_disk(&self, node: usize, test: impl Fn(&Disk) -> bool) -> bool {
+        test(&self.nodes[node].computer().disk) || self.unused_disk(node).is_some_and(test)
+    }
+
     /// Whether a directory beside or inside any node's data directory holds a call.
     pub(super) fn is_set_aside(&self, call: u64) -> bool {
         let live = Path::new(DIRECTORY);
-        self.nodes.iter().any(|node| {
-            let disk = &node.computer().disk;
+        let holds = |disk: &Disk| {
             let places = live.ancestors().take(2);
             let mut others = places.flat_map(|place| disk.directories_in(place));
             others.any(|path| path != live && disk.holds(&path, &call.to_le_bytes(), usize::MAX))
-        })
+        };
+        (0..MAX_MEMBERS).any(|node| self.on_any_disk(node, holds))
     }
 
     pub(super) fn holders(&self, call: u64, enough: usize) -> Nodes {
         let within = |reach| -> Nodes {
             let holds = |node: &usize| {
-                let disk = &self.nodes[*node].computer().disk;
-                let mut disks = [disk].into_iter().chain(self.unused_disk(*node));
-                disks.any(|disk| disk.holds(DIRECTORY.as_ref(), &call.to_le_bytes(), reach))
+                self.on_any_disk(*node, |disk| {
+                    disk.holds(DIRECTORY.as_ref(), &call.to_le_bytes(), reach)
+                })
             };
             (0..MAX_MEMBERS).filter(holds).map(|node| 1 << node).sum()
         };
