@@ -6,7 +6,8 @@
 //! 1. Its identity is *provisional*: it draws a new token at each start, until the identity is settled.
 //! 2. It first listens for two seconds. If a node that it does not list connects and counts it as a member, that node is a
 //!    *claimant*, and the empty node founds nothing.
-//! 3. It settles only once every listed node has also finished listening. With `--bootstrap`, a majority is enough after a wait.
+//! 3. It settles only once every listed node has also finished listening. With `--bootstrap`, a majority is enough after a wait,
+//!    if that majority still answers. A node that has fallen silent may since have joined a restored cluster.
 //!
 //! A node without voting processes, as in SimpleKV, waits for every listed node too, if its processes say that they have never had data.
 //!
@@ -24,7 +25,7 @@ use crate::storage::notes::{IDENTITY, Notes};
 use crate::system::Level;
 use crate::system::System;
 use pasc_host::guard::{Damaged, Guarded};
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash, Hasher};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -68,8 +69,8 @@ pub struct Membership {
     listens_since: Option<u64>,
     /// A node that is missing from the settings, but whose cluster counts this empty node as a member.
     claimant: Option<String>,
-    /// The nodes whose latest identity says that they are free to found a cluster.
-    ready_to_found: BTreeSet<String>,
+    /// The nodes whose latest identity says that they are free to found a cluster, each with the uptime at which that arrived.
+    ready_to_found: BTreeMap<String, u64>,
     roll_call: RollCall,
     rivals: Rivals,
     /// The nodes of a rival cluster, if this node must stop because of them.
@@ -141,7 +142,7 @@ impl Membership {
             awaits_data: false,
             listens_since: settings.has_addresses.then(|| system.uptime()),
             claimant: None,
-            ready_to_found: BTreeSet::new(),
+            ready_to_found: BTreeMap::new(),
             rivals: Rivals::default(),
             winning_rivals: None,
             directory: settings.directory.clone(),
@@ -451,14 +452,19 @@ impl Membership {
             self.rooms.note(&other.node, room.unwrap_or_default());
             match other.standing.as_ref().is_some_and(|it| it.must_wait) {
                 true => self.ready_to_found.remove(&other.node),
-                false => self.ready_to_found.insert(other.node.clone()),
+                false => self
+                    .ready_to_found
+                    .insert(other.node.clone(), self.system.uptime()),
             };
         }
         let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
         if 2 * founders > voters {
             let since = *self.majority_since.get_or_insert(self.system.uptime());
             let has_waited = match self.bootstraps {
-                true => self.system.elapsed(since) >= BOOTSTRAP,
+                true => {
+                    self.system.elapsed(since) >= BOOTSTRAP
+                        && (!self.is_provisional()? || other.is_some() && self.hears_majority())
+                }
                 false => {
                     self.system.elapsed(since) >= FOUNDING
                         && !self.is_provisional()?
@@ -467,7 +473,7 @@ impl Membership {
             };
             // If this node settled while another still has to wait, that one would adopt the identity, and so join a second cluster.
             let is_ready =
-                |node: &String| *node == identity.node || self.ready_to_found.contains(node);
+                |node: &String| *node == identity.node || self.ready_to_found.contains_key(node);
             let do_all_agree =
                 founders == voters && (!self.is_provisional()? || self.voters.iter().all(is_ready));
             if (do_all_agree || has_waited) && !self.must_wait()? {
@@ -490,7 +496,19 @@ impl Membership {
         // An empty node sends its identity on each tick, because `must_wait` changes with time alone.
         Ok(has_changed
             || was_choosing
-            || other.is_none() && self.listens_since.is_some() && self.is_provisional()?)
+            || other.is_none()
+                && (self.listens_since.is_some() || self.bootstraps)
+                && self.is_provisional()?)
+    }
+
+    /// Whether this node forms a majority with those that have just said that they are free to found a cluster.
+    fn hears_majority(&self) -> bool {
+        let heard = self
+            .voters
+            .iter()
+            .filter_map(|it| self.ready_to_found.get(it));
+        let recent = heard.filter(|time| self.system.elapsed(**time) < LISTENING);
+        2 * (recent.count() + 1) > self.voters.len()
     }
 
     fn change(&mut self, edit: impl FnOnce(&mut Identity)) -> Result<bool, Damaged> {
