@@ -1,5 +1,7 @@
 """Advice from `pasc backup` and `pasc restore`, and from members that were restored by mistake."""
 
+import shutil
+
 from harness.served import deploy
 from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
 
@@ -174,6 +176,20 @@ def second_restore():
         says(logged(first, "was restored again"), "restore n3 once more too")
         restore_all([last], backup)
         check(members, "early")
+
+        # Two members have the later restore, but the operator keeps the earlier cluster.
+        first.send("Add", note="wanted")
+        check(members, "early", "wanted")
+        stop(members)
+        for member in (first, second):
+            restore(member, backup, "--replace")
+        last.start()
+        start([first, second])
+        check([first, second], "early")
+        says(logged(first, "was restored again"), "restore them from a copy of the directory of n3")
+        stop(members)
+        restore_all(members, shutil.copytree(last.files, backup.with_name("copy")))
+        check(members, "early", "wanted")
 
 
 def other_program():

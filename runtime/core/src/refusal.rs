@@ -40,7 +40,8 @@ pub enum Refusal {
     #[error(
         "{restored} was restored again, which made a new cluster, but {node} is from before that. \
          To restore the whole cluster, restore {node} once more too, which discards its later writes. \
-         To keep the cluster of {node}, start {restored} with an empty directory"
+         To keep the cluster of {node}, start {restored} with an empty directory. But if other nodes have joined {restored}, \
+         stop all and restore them from a copy of the directory of {node} instead, which discards the writes of the new cluster"
     )]
     EarlierRestore { restored: String, node: String },
     #[error(
