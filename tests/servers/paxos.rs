@@ -135,7 +135,7 @@ fn what_was_wrong_in_these_runs_is_right() {
     }
     // An application saved the state that had made it stop, so it stopped again after each restart; others deleted a checkpoint
     // that was still needed; an election waited for a member that could not hear; an empty node founded a cluster with a peer
-    // that had since joined a restored one.
+    // that had since joined a restored one; the simulator let an answer of a replaced cluster through.
     for run in [
         "tests/heal.toml --seed 44",
         "tests/heal.toml --seed 527",
@@ -144,6 +144,7 @@ fn what_was_wrong_in_these_runs_is_right() {
         "tests/copies.toml --seed 99001360",
         "tests/bad-day.toml --seed 99000818",
         "tests/restore.toml --seed 111000812",
+        "tests/restore.toml --seed 111001777",
     ] {
         let (code, report) = sim(run);
         assert_eq!((code, kind(&report)), (0, "nothing"), "{run}: {report}");

@@ -66,11 +66,12 @@ impl World<'_> {
             self.lose(id, "its sender crashed before it left");
             return Ok(());
         }
-        if self.net.is_cut(source, target) {
+        let is_for_client = usize::from(to) >= members;
+        if self.net.is_cut(source, target) || is_for_client && self.is_from_replaced_cluster(left) {
             self.lose(id, "cut off by a partition");
             return Ok(());
         }
-        if to as usize >= members {
+        if is_for_client {
             return self.tell(to, id, bytes);
         }
         if self.is_down(target) {

@@ -27,6 +27,8 @@ pub(super) struct Faults {
     outages: BTreeMap<usize, outage::Active>,
     /// Those among them that are restores, until the nodes stop.
     restores: BTreeMap<usize, restore::Restoring>,
+    /// When the whole cluster was last restored.
+    replaced: Option<u64>,
     /// By the node that each claims to be.
     twins: BTreeMap<usize, Twin>,
     /// Since when nothing is wrong any more, and nothing is to come.
@@ -41,6 +43,7 @@ impl Faults {
             replacements: replace::Replacements::draw(cluster, seed),
             outages: BTreeMap::new(),
             restores: BTreeMap::new(),
+            replaced: None,
             twins: BTreeMap::new(),
             calm_since: None,
         }

@@ -56,6 +56,11 @@ impl World<'_> {
         }
     }
 
+    /// Whether a message that left at this time comes from a cluster that has been replaced since. Clients stay cut off from that cluster.
+    pub(in crate::world) fn is_from_replaced_cluster(&self, left: u64) -> bool {
+        self.faults.replaced.is_some_and(|time| left <= time)
+    }
+
     /// Takes the next step. A node that never allows a backup is left alone.
     pub(in crate::world) fn continue_restore(
         &mut self,
@@ -143,6 +148,7 @@ impl World<'_> {
             }
         }
         if scope != Scope::Member {
+            self.faults.replaced = Some(self.time);
             self.report(judge::Event::Choice(Choice::ReplaceCluster {
                 source: None,
                 first: saver,
