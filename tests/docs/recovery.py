@@ -374,7 +374,7 @@ def failing_timer():
         sees("a-timer-keeps-failing", "n1 warns: the timer `sweep` keeps failing with", first.status)
         shop.check()
         first.write("fixed.pasc", SHOP)
-        shop.run(*blocks("a-timer-keeps-failing"), [first])
+        shop.run(*blocks("a-deploy-was-aborted"), [first])
         shop.deploy(SHOP)
         wait_for("the timer", lambda: first.send("Show")["sweeps"] and "keeps failing" not in first.status())
         shop.check(sweeps=1)
