@@ -12,6 +12,9 @@
 //! restore have it too. So until it has settled, a restored node refuses every node that knew it under another token, and the cluster
 //! that its directory belonged to. The unsettled nodes that it meets refuse these as well.
 //!
+//! An empty node may have met its peers before they were restored, while they were empty too. Those tokens stand for no restore, so
+//! the node forgets them when it joins a restored cluster, and contributes only its own.
+//!
 //! A node that the earlier restore never reached would fit both. So for a moment after its start, a restored node joins a peer only if it
 //! has itself heard the members that this peer knows, under the same tokens. It thus joins the later restore, whichever answers first.
 //!
@@ -174,8 +177,10 @@ impl Identity {
     }
 
     /// Keeps a restored node out of the cluster that its directory had. It also stays out of those that an earlier restore has replaced.
+    /// A cluster that was never restored needs no entry, because it lacks the backup.
     pub fn replace(&mut self, old: &Identity) {
-        let founders = old.founders.iter().map(|(token, _)| token);
+        let founders = old.founders.iter().filter(|_| old.is_continued());
+        let founders = founders.map(|(token, _)| token);
         let tokens = founders.chain(old.replaced.keys());
         self.replaced = tokens.map(|it| (it.clone(), self.node.clone())).collect();
     }
@@ -401,6 +406,11 @@ impl Identity {
 
     /// Merges in what another node knows. That node must have passed [`Identity::check`].
     pub fn meet(&mut self, other: &Identity) {
+        if other.is_continued() && !self.is_continued() {
+            self.met.clear();
+            self.founders.retain(|(token, _)| *token == self.token);
+        }
+        let is_other_joining = self.is_continued() && !other.is_continued();
         self.met.insert(other.node.clone(), other.token.clone());
         self.backup = self.backup.take().or_else(|| other.backup.clone());
         if other.settled {
@@ -417,7 +427,10 @@ impl Identity {
                 self.settle();
             }
             _ => {
-                self.founders.extend(other.founders.iter().cloned());
+                let founders = other.founders.iter().cloned();
+                let counts = |token: &String| !is_other_joining || *token == other.token;
+                self.founders
+                    .extend(founders.filter(|(token, _)| counts(token)));
                 self.restored.extend(other.restored.clone());
                 self.replaced.extend(other.replaced.clone());
             }
@@ -551,6 +564,25 @@ mod tests {
             assert_eq!(second.check(&restored("e")), Ok(()));
         }
         assert_eq!(restored("c").check(&first), Ok(()));
+    }
+
+    #[test]
+    fn tokens_of_empty_directories_do_not_count_as_an_earlier_restore() {
+        let empty = |node| Identity::new("prod", node, DiskState::EmptyDirectory, token());
+        let (mut missed, mut old) = (empty("c"), empty("b"));
+        missed.meet(&old);
+        old.meet(&missed);
+        let restored = |node| Identity::restored("prod", node, "1", true, token());
+        let (mut first, mut late) = (restored("a"), restored("b"));
+        late.replace(&old);
+
+        let mut joined_later = missed.clone();
+        joined_later.meet(&founded(&[first.clone(), restored("d")]));
+        first.meet(&missed);
+        missed.meet(&first);
+        for node in [first, missed, joined_later] {
+            assert_eq!(late.check(&node), Ok(()), "{node:?}");
+        }
     }
 
     #[test]
