@@ -34,7 +34,7 @@ SHORT = {
         "tests/advice/follow.py certificates backups:restore_one_or_all directories:damaged_files directories:retired_process"
         " directories:process_returns_late handover:lost_state_alone handover:lost_state_of_member handover:two_histories"
         " versions:new_variable local dumps backups:second_restore backups:other_program backups:restore_repeated_by_mistake"
-        " members:member_down"
+        " backups:majority_restored_by_mistake members:member_down"
     ],
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": [

@@ -1,9 +1,7 @@
 """Advice from `pasc backup` and `pasc restore`, and from members that were restored by mistake."""
 
-import shutil
-
 from harness.served import deploy
-from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
+from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, refusal, restore, restore_all, says, start, stop
 
 
 def restore_one_or_all():
@@ -177,19 +175,31 @@ def second_restore():
         restore_all([last], backup)
         check(members, "early")
 
-        # Two members have the later restore, but the operator keeps the earlier cluster.
-        first.send("Add", note="wanted")
-        check(members, "early", "wanted")
-        stop(members)
-        for member in (first, second):
-            restore(member, backup, "--replace")
-        last.start()
-        start([first, second])
-        check([first, second], "early")
-        says(logged(first, "was restored again"), "restore them from a copy of the directory of n3")
-        stop(members)
-        restore_all(members, shutil.copytree(last.files, backup.with_name("copy")))
-        check(members, "early", "wanted")
+
+def majority_restored_by_mistake():
+    """Only the restored members have the last write of the cluster that the operator keeps."""
+    for cause in ("from the backup", "was restored again"):
+        with notebook(3) as (members, backup):
+            first, second, last = members
+            notes = ["early", "late"]
+            if cause == "was restored again":
+                restore_all(members, backup)
+                notes.remove("late")
+            last.stop()
+            first.send("Add", note="wanted")
+            stop([first, second])
+            reports = [restore(member, backup, "--replace") for member in (first, second)]
+            last.start()
+            start([first, second])
+            says(logged(first, cause), "undo the restore on every node that it reached")
+
+            for member, report in zip((first, second), reports, strict=True):
+                member.stop()
+                spare = member.files.rename(member.files.with_name("spare"))
+                (member.directory / named(report, "the old state is now in (.*)")).rename(member.files)
+                spare.rename(spare.with_name(named(refusal(member), "rename it to `(.*?)`")))
+            start([first, second])
+            check(members, *notes, "wanted")
 
 
 def other_program():

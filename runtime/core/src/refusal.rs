@@ -1,5 +1,9 @@
 //! Why a node refuses another node. Each text gives the cause and what the operator can do.
 
+/// The way back that loses none of the old cluster's writes, however many nodes a restore has reached.
+const UNDO: &str = "undo the restore on every node that it reached: stop the node, rename its directory to NODE.old, \
+                    and rename the old state, NODE.replaced-N, to NODE";
+
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Refusal {
     /// The driver does not accept the other node's certificate, for this reason.
@@ -30,7 +34,8 @@ pub enum Refusal {
     #[error(
         "{restored} belongs to a new cluster that was restored from the backup {backup}, but {node} does not. \
          To restore the whole cluster, restore {node} from that backup too, which discards its later writes. \
-         To keep the cluster of {node}, restore {restored} with `--rejoin`, or start it with an empty directory"
+         To keep the cluster of {node}, {UNDO}. \
+         If no other node was restored, you can instead restore {restored} with `--rejoin`, or start it with an empty directory"
     )]
     NotRestored {
         restored: String,
@@ -40,8 +45,8 @@ pub enum Refusal {
     #[error(
         "{restored} was restored again, which made a new cluster, but {node} is from before that. \
          To restore the whole cluster, restore {node} once more too, which discards its later writes. \
-         To keep the cluster of {node}, start {restored} with an empty directory. But if other nodes have joined {restored}, \
-         stop all and restore them from a copy of the directory of {node} instead, which discards the writes of the new cluster"
+         To keep the cluster of {node}, {UNDO}. \
+         If a majority is ready without {restored}, you can instead start {restored} with an empty directory"
     )]
     EarlierRestore { restored: String, node: String },
     #[error(

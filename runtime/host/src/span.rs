@@ -34,7 +34,7 @@ impl Span {
             .filter(|micros| *micros < Span::LIMIT)
             .map(Span)
             .ok_or_else(|| {
-                format!("`{text}` is no time such as \"20ms\"; the units are us, ms, s, m and h")
+                format!("invalid time `{text}`; write a number and one of the units us, ms, s, m and h, as in \"20ms\"")
             })
     }
 }

@@ -69,6 +69,8 @@ pub(super) fn set_damaged_file_aside(data: &Path, layout: &Layout) -> Result<(),
     Ok(())
 }
 
+const CHECK_OPTIONS: &str = "Check the options, or choose a different directory with `--data`";
+
 /// Fails if the directory belongs to a different server.
 pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), Failed> {
     if !data.exists() {
@@ -81,12 +83,7 @@ pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), 
             data.display()
         )))
     };
-    let refuse = |why| {
-        refuse_with(
-            why,
-            "Check the options, or choose a different directory with `--data`",
-        )
-    };
+    let refuse = |why| refuse_with(why, CHECK_OPTIONS);
     let stored = stored_nodes(data).map_err(|error| Failed::read(data.display(), &error))?;
     let before = match fs::exists(cluster) {
         Ok(false) => String::new(),
@@ -111,7 +108,12 @@ pub(super) fn check(data: &Path, layout: &Layout, may_grow: bool) -> Result<(), 
         _ => {}
     }
     match stored.iter().find(|node| !own_nodes.contains(node)) {
-        Some(node) => refuse(format!("it holds the state of another node, `{node}`")),
+        Some(node) => refuse_with(
+            format!("it holds the state of another node, `{node}`"),
+            &format!(
+                "{CHECK_OPTIONS}. If `{node}` is only a spare copy, rename it to `{node}.old`"
+            ),
+        ),
         None if before.is_empty() && (1..own_nodes.len()).contains(&stored.len()) => refuse(
             format!("it has no {FILE}, and only the nodes {}", stored.join(", ")),
         ),
