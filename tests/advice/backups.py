@@ -1,7 +1,7 @@
 """Advice from `pasc backup` and `pasc restore`, and from members that were restored by mistake."""
 
 from harness.served import deploy
-from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, refusal, restore, restore_all, says, start, stop
+from steps import CLUSTER, NOTES, back_up, check, damage, logged, named, notebook, pasc, restore, restore_all, says, start, stop
 
 
 def restore_one_or_all():
@@ -197,7 +197,8 @@ def majority_restored_by_mistake():
                 member.stop()
                 spare = member.files.rename(member.files.with_name("spare"))
                 (member.directory / named(report, "the old state is now in (.*)")).rename(member.files)
-                spare.rename(spare.with_name(named(refusal(member), "rename it to `(.*?)`")))
+                message = restore(member, backup, "--replace", succeeds=False)
+                spare.rename(spare.with_name(named(message, "rename it to `(.*?)`")))
             start([first, second])
             check(members, *notes, "wanted")
 
