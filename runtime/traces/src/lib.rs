@@ -6,6 +6,10 @@
 mod ahead;
 pub mod bounded;
 #[doc(hidden)]
+pub mod checksums;
+#[doc(hidden)]
+pub mod doubt;
+#[doc(hidden)]
 pub mod foreign;
 pub mod frames;
 #[doc(hidden)]

@@ -1,9 +1,9 @@
 //! The last stage of a run: turns frames into the bytes of an output format. It depends only on those frames.
 
-use crate::checksums::{NAME, Stamper};
 use clap::ValueEnum;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
+use pasc_traces::checksums::{NAME, Stamper};
 use pasc_traces::foreign::{CsvWriter, find_message};
 use pasc_traces::json::{self, Style};
 use pasc_traces::spelling::times::Durations;

@@ -1,12 +1,12 @@
 //! All that a side proposes for stdout: messages, states, counts and the closing line.
 
 use super::Side;
-use crate::checksums::Stamper;
 use crate::process::{Machines, ended};
 use crate::run::settings::{StateForm, StatsForm};
 use crate::run::stats;
 use crate::state;
 use pasc_console::exit::Failed;
+use pasc_traces::checksums::Stamper;
 use pasc_vm::frame::Frame;
 
 fn append(stamper: &mut Option<Stamper>, bytes: &[u8], printed: &mut Vec<u8>) {
@@ -131,7 +131,7 @@ impl Side<'_> {
 
     pub(in crate::run) fn print_closing_line(&mut self) {
         if let Some(stamper) = self.stamper.take() {
-            stamper.close(self.code(), &mut self.printed);
+            stamper.close(self.code() as u8, &mut self.printed);
         }
     }
 }

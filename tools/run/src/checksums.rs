@@ -1,10 +1,10 @@
 //! `pasc verify`: finds the first line of an output that is changed, missing or repeated.
 
-use super::{EXIT, JSON_KEY, NAME, digits, line_breaks, line_end};
 use crc32fast::Hasher;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{count_grouped, say};
+use pasc_traces::checksums::{EXIT, JSON_KEY, NAME, digits, line_breaks, line_end};
 use pasc_traces::foreign::Stream;
 use pasc_traces::{BYTE_ORDER_MARK, intake, shown};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
@@ -240,8 +240,8 @@ impl Verifier {
 
 #[cfg(test)]
 mod tests {
-    use super::super::Stamper;
     use super::*;
+    use pasc_traces::checksums::Stamper;
 
     const JSON: [&str; 4] = ["{\"a\": 1}\n", "{}\n", "{}\n", "{\"a\": \"4:00000000\"}\n"];
     const CSV: [&str; 4] = ["a,b\n", "1,2\n", "1,2\n", "\"x,\"\"y\",\n"];
@@ -252,7 +252,7 @@ mod tests {
         texts
             .iter()
             .for_each(|text| stamper.push(text.as_bytes(), &mut out));
-        stamper.close(Code::Done, &mut out);
+        stamper.close(0, &mut out);
         out
     }
 

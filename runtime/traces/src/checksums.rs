@@ -3,30 +3,25 @@
 //! Each line ends with a *check* such as `17:9a0364b9`: the number of the line, and the CRC-32 of all bytes of the output before these
 //! eight digits. The closing line has only a check, with the exit code in its middle: `18:exit-0:5c1e77d2`.
 
-mod verify;
-
-pub use verify::verify;
-
+use crate::{json, numbers};
 use crc32fast::Hasher;
-use pasc_console::exit::Code;
-use pasc_traces::{json, numbers};
 
 /// The name of the last key or column.
-pub(crate) const NAME: &str = "pasc_check";
-const JSON_KEY: &[u8] = b"\"pasc_check\": \"";
-const EXIT: &str = "exit-";
+pub const NAME: &str = "pasc_check";
+pub const JSON_KEY: &[u8] = b"\"pasc_check\": \"";
+pub const EXIT: &str = "exit-";
 
 /// What follows the digits of a check.
-fn line_end(is_csv: bool) -> &'static [u8] {
+pub fn line_end(is_csv: bool) -> &'static [u8] {
     if is_csv { b"\n" } else { b"\"}\n" }
 }
 
-fn line_breaks(bytes: &[u8]) -> i64 {
+pub fn line_breaks(bytes: &[u8]) -> i64 {
     bytes.iter().filter(|byte| **byte == b'\n').count() as i64
 }
 
 /// The digits of a check, after the earlier lines and the first bytes of its own.
-fn digits(earlier: &Hasher, own: &[u8]) -> String {
+pub fn digits(earlier: &Hasher, own: &[u8]) -> String {
     let mut crc = earlier.clone();
     crc.update(own);
     json::hex(&crc.finalize().to_be_bytes())
@@ -34,7 +29,7 @@ fn digits(earlier: &Hasher, own: &[u8]) -> String {
 
 /// Adds the checks to the lines of one output.
 #[derive(Default)]
-pub(crate) struct Stamper {
+pub struct Stamper {
     is_csv: bool,
     /// The number of columns before that of the checks.
     columns: usize,
@@ -43,7 +38,7 @@ pub(crate) struct Stamper {
 }
 
 impl Stamper {
-    pub(crate) fn new(is_csv: bool) -> Stamper {
+    pub fn new(is_csv: bool) -> Stamper {
         Stamper {
             is_csv,
             ..Stamper::default()
@@ -51,7 +46,7 @@ impl Stamper {
     }
 
     /// Takes a JSON object or a row with its line break, or nothing. The header of CSV may come before the first row.
-    pub(crate) fn push(&mut self, mut text: &[u8], out: &mut Vec<u8>) {
+    pub fn push(&mut self, mut text: &[u8], out: &mut Vec<u8>) {
         if self.lacks_header()
             && let Some(end) = text.iter().position(|byte| *byte == b'\n')
         {
@@ -66,7 +61,7 @@ impl Stamper {
         }
     }
 
-    pub(crate) fn close(mut self, code: Code, out: &mut Vec<u8>) {
+    pub fn close(mut self, exit_code: u8, out: &mut Vec<u8>) {
         if self.lacks_header() {
             self.push_header(b"", out);
         }
@@ -75,7 +70,7 @@ impl Stamper {
         } else {
             [b"{", JSON_KEY].concat()
         };
-        self.push_line(&[&start], &format!("{EXIT}{}:", code as u8), out);
+        self.push_line(&[&start], &format!("{EXIT}{exit_code}:"), out);
     }
 
     fn lacks_header(&self) -> bool {

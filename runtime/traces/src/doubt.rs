@@ -1,0 +1,77 @@
+//! Reasons why the result of a run may be incomplete or wrong. Readers and the driver raise them, and the run decides whether they fail it.
+
+macro_rules! causes {
+    ($($(#[$meaning:meta])* $variant:ident = $name:literal,)*) => {
+        /// The kind of a doubt. Each is narrow, because a false alarm teaches people to allow everything.
+        #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
+        pub enum Cause {
+            $($(#[$meaning])* $variant,)*
+        }
+
+        impl Cause {
+            pub const ALL: &[Cause] = &[$(Cause::$variant,)*];
+
+            /// The entry of `allow` that accepts this cause.
+            pub fn name(self) -> &'static str {
+                match self {
+                    $(Cause::$variant => $name,)*
+                }
+            }
+        }
+    };
+}
+
+causes! {
+    /// A handler ended with a runtime error.
+    Failed = "failed",
+    /// The machine refused an input.
+    Refused = "refused",
+    /// A record cannot be read.
+    Malformed = "malformed",
+    /// The program has no handler for a record's type.
+    NoHandler = "no-handler",
+    /// The lines that were skipped as a title form a table.
+    SkippedTable = "skipped-table",
+    /// A file has no bytes.
+    EmptyFile = "empty-file",
+    /// A file with checksums was changed or cut off.
+    WrongChecksum = "wrong-checksum",
+    /// A message to `self` was not delivered.
+    Undelivered = "undelivered",
+    /// A row looks like the total of the rows above it.
+    TotalsRow = "totals-row",
+    /// An input has the same file or content twice.
+    DuplicateFile = "duplicate-file",
+    /// A record is older than the one before it, and the program depends on the time.
+    Late = "late",
+    /// The program reads `now`, but no input has a time.
+    NoTime = "no-time",
+    /// A timer is still set at the end.
+    PendingTimer = "pending-timer",
+    /// A file has equal times, and mostly runs against its `order`.
+    WrongOrder = "wrong-order",
+    /// A file lacks a field that the program declares.
+    MissingField = "missing-field",
+    /// An `attempt` caught a limit of the machine.
+    CaughtLimit = "caught-limit",
+    /// An invariant is false at the end.
+    BrokenInvariant = "broken-invariant",
+    /// An invariant reached a limit at the end.
+    UncheckedInvariant = "unchecked-invariant",
+}
+
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct Doubt {
+    pub cause: Cause,
+    /// Where it arose, what happened, and which setting removes the cause.
+    pub text: String,
+}
+
+impl Doubt {
+    pub fn new(cause: Cause, text: impl Into<String>) -> Doubt {
+        Doubt {
+            cause,
+            text: text.into(),
+        }
+    }
+}
