@@ -1,30 +1,11 @@
 //! The command line of `pasc run`, and the options that it shares with other commands.
 
 pub mod coverage;
-pub mod files;
 pub mod global;
 pub mod inspect;
-pub mod mode;
 pub mod optimise;
 pub mod outputs;
 pub mod process;
 pub mod run;
 
-/// A heading in the help.
-pub const PROGRAM: &str = "Program options";
-
-/// Splits `name=value`.
-pub fn assignment(text: &str) -> Result<(String, String), String> {
-    match text.split_once('=') {
-        Some((name, value)) if !name.is_empty() => Ok((name.to_owned(), value.to_owned())),
-        _ => Err("expected NAME=VALUE".to_owned()),
-    }
-}
-
-/// Splits `address=program`.
-pub fn placement(text: &str) -> Result<(String, String), String> {
-    match assignment(text) {
-        Ok((address, file)) if !file.is_empty() => Ok((address, file)),
-        _ => Err("expected ADDRESS=PROGRAM".to_owned()),
-    }
-}
+pub use pasc_job::options::{PROGRAM, assignment, files, mode, placement};

@@ -4,20 +4,16 @@
 //! `on start` is started first, unless the trace does it. Timer orders are not outputs: they wait until the trace,
 //! or the time, fires their timer.
 
-pub(crate) mod code_check;
 mod flip;
 mod inspect;
-mod printer;
-mod prompt;
 mod settings;
 mod side;
 mod snapshot;
-mod stats;
-mod timeline;
 mod world;
 
 pub use flip::find_process;
 pub(crate) use inspect::{Question, Selector};
+pub(crate) use pasc_job::{code_check, printer, prompt, stats, timeline};
 pub(crate) use printer::{Format, Printing};
 pub(crate) use settings::{Job, Plan};
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};

@@ -8,32 +8,32 @@ use std::fmt::Display;
 const FIRST_DATE: u64 = 631_152_000_000_000;
 
 #[derive(Default)]
-pub(super) struct Timeline {
+pub struct Timeline {
     /// Microseconds since the epoch.
-    pub(super) now: u64,
+    pub now: u64,
     /// The time of the saved state that the first process continues from.
     resumed_at: Option<u64>,
     /// The inputs that ran later than their own time.
-    pub(super) late: u64,
+    pub late: u64,
     /// The longest of those delays, and its place.
     latest: (u64, String),
     /// Whether the trace has had a line that fires a timer.
-    pub(super) has_timer_lines: bool,
-    pub(super) left_out: LeftOut,
+    pub has_timer_lines: bool,
+    pub left_out: LeftOut,
     /// The timers that a service would have fired after the last input.
-    pub(super) pending_timers: u64,
+    pub pending_timers: u64,
 }
 
 /// What only `--as-service` would have handled.
 #[derive(Default)]
-pub(super) struct LeftOut {
-    pub(super) has_due_timers: bool,
-    pub(super) own_messages: u64,
-    pub(super) late_inputs: u64,
+pub struct LeftOut {
+    pub has_due_timers: bool,
+    pub own_messages: u64,
+    pub late_inputs: u64,
 }
 
 impl Timeline {
-    pub(super) fn new(resumed_at: Option<u64>) -> Timeline {
+    pub fn new(resumed_at: Option<u64>) -> Timeline {
         Timeline {
             now: resumed_at.unwrap_or(0),
             resumed_at,
@@ -42,7 +42,7 @@ impl Timeline {
     }
 
     /// The time at which an input runs. After a saved state, a time such as `5s` counts from that state, but a date does not.
-    pub(super) fn time_of(
+    pub fn time_of(
         &mut self,
         written: u64,
         is_date: Option<bool>,
@@ -67,7 +67,7 @@ impl Timeline {
         time.max(earliest)
     }
 
-    pub(super) fn notes(&self) -> impl Iterator<Item = String> {
+    pub fn notes(&self) -> impl Iterator<Item = String> {
         let (delay, place) = &self.latest;
         let late = (self.late > 0).then(|| {
             format!("warning: {} came late and ran at the latest time so far; the longest delay was {}, at {place}", count_grouped(self.late, "input"), times::length(*delay))

@@ -9,17 +9,17 @@ use serde_json::{Map, json};
 use std::fmt::Write;
 
 /// What a process has done so far.
-pub(super) struct Counts<'a> {
-    pub(super) whose: Whose<'a>,
-    pub(super) inputs: Statistics,
+pub struct Counts<'a> {
+    pub whose: Whose<'a>,
+    pub inputs: Statistics,
     /// How often each handler ran.
-    pub(super) ran: &'a [u64],
-    pub(super) commits: u64,
-    pub(super) state_words: usize,
+    pub ran: &'a [u64],
+    pub commits: u64,
+    pub state_words: usize,
 }
 
 /// The line with the whole state of a process; `several` says whether it names the process.
-pub(super) fn state(whose: Whose, state: &Value, several: bool, style: json::Style) -> String {
+pub fn state(whose: Whose, state: &Value, several: bool, style: json::Style) -> String {
     let program = whose.program;
     let mut line = start(whose, several);
     line.push_str("\"state\": ");
@@ -34,7 +34,7 @@ pub(super) fn state(whose: Whose, state: &Value, several: bool, style: json::Sty
 }
 
 /// The line with the variables that are not as before.
-pub(super) fn changes(
+pub fn changes(
     whose: Whose,
     input: u64,
     before: Option<&Value>,
@@ -78,7 +78,7 @@ fn start(whose: Whose, several: bool) -> String {
 }
 
 /// What each handler did and how large the states are, for people.
-pub(super) fn table(processes: &[Counts], inputs: u64, seconds: f64) -> String {
+pub fn table(processes: &[Counts], inputs: u64, seconds: f64) -> String {
     let rate = inputs as f64 / seconds.max(1e-9);
     let counted = count(inputs as usize, "input");
     let mut text = format!("{counted} in {seconds:.3} s, {rate:.0} per second");
@@ -93,7 +93,7 @@ pub(super) fn table(processes: &[Counts], inputs: u64, seconds: f64) -> String {
 }
 
 /// The same as a line of JSON.
-pub(super) fn object(processes: &[Counts], inputs: u64) -> String {
+pub fn object(processes: &[Counts], inputs: u64) -> String {
     let mut objects = Vec::new();
     for counts in processes {
         let mut by_title = Map::new();

@@ -12,7 +12,7 @@ use pasc_vm::frame::Frame;
 use pasc_vm::types::{TypeId, TypeTable};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-pub(crate) enum Format {
+pub enum Format {
     /// One JSON object per line, with the receiver, type, body and checksum
     #[default]
     Jsonl,
@@ -26,22 +26,22 @@ pub(crate) enum Format {
 
 /// Which outputs to print, and how.
 #[derive(Default)]
-pub(crate) struct Printing {
-    pub(crate) format: Format,
+pub struct Printing {
+    pub format: Format,
     /// The types of the messages to print; all if it is empty.
-    pub(crate) only: Vec<String>,
-    pub(crate) durations: Durations,
-    pub(crate) keeps_formulas: bool,
-    pub(crate) has_checksums: bool,
+    pub only: Vec<String>,
+    pub durations: Durations,
+    pub keeps_formulas: bool,
+    pub has_checksums: bool,
 }
 
 impl Printing {
-    pub(super) fn stamper(&self) -> Option<Stamper> {
+    pub fn stamper(&self) -> Option<Stamper> {
         self.has_checksums
             .then(|| Stamper::new(self.format == Format::Csv))
     }
 
-    pub(super) fn style(&self) -> Style {
+    pub fn style(&self) -> Style {
         match self.format {
             Format::Bodies | Format::Csv => Style::Readable(self.durations),
             Format::Jsonl | Format::Frames => Style::Plain,
@@ -49,7 +49,7 @@ impl Printing {
     }
 }
 
-pub(super) struct Printer {
+pub struct Printer {
     format: Format,
     style: Style,
     /// Whether lines say who sent them.
@@ -60,11 +60,11 @@ pub(super) struct Printer {
     /// The fingerprint and name of the message whose fields the CSV header names.
     columns: Option<(u64, String)>,
     /// The text of the last message, or at first what comes before all messages.
-    pub(super) text: String,
+    pub text: String,
 }
 
 impl Printer {
-    pub(super) fn new(printing: &Printing, processes: &[Whose]) -> Result<Printer, Failed> {
+    pub fn new(printing: &Printing, processes: &[Whose]) -> Result<Printer, Failed> {
         let mut printer = Printer {
             format: printing.format,
             style: printing.style(),
@@ -107,7 +107,7 @@ impl Printer {
     }
 
     /// What to print for a frame with these bytes.
-    pub(super) fn print<'a>(
+    pub fn print<'a>(
         &'a mut self,
         whose: Whose,
         frame: &Frame,
@@ -170,7 +170,7 @@ impl Printer {
         }
     }
 
-    pub(super) fn note(&self) -> Option<String> {
+    pub fn note(&self) -> Option<String> {
         let cells = count_grouped(self.csv.escaped, "cell");
         (self.csv.escaped > 0).then(|| format!("note: put `'` in front of {cells} that a spreadsheet would run as a formula; `--no-escape` turns this off"))
     }

@@ -13,18 +13,18 @@ use pasc_vm::types::{Type, TypeId};
 
 const FILES: &str = "Options for other systems' files";
 
-pub(crate) const MARKS: [(&str, Mark); 4] = [
+pub const MARKS: [(&str, Mark); 4] = [
     ("point", Mark::Point),
     ("comma", Mark::Comma),
     (".", Mark::Point),
     (",", Mark::Comma),
 ];
-pub(crate) const ORDERS: [(&str, DateOrder); 3] = [
+pub const ORDERS: [(&str, DateOrder); 3] = [
     ("dmy", DateOrder::Dmy),
     ("mdy", DateOrder::Mdy),
     ("ymd", DateOrder::Ymd),
 ];
-pub(crate) const DELIMITERS: [(&str, u8); 6] = [
+pub const DELIMITERS: [(&str, u8); 6] = [
     ("comma", b','),
     ("semicolon", b';'),
     ("tab", b'\t'),
@@ -48,13 +48,13 @@ const UNITS: [(&str, i64); 7] = [
 pub struct FileArgs {
     /// Read each record of a CSV, TSV or JSON file as this message
     #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
-    pub(crate) message: Option<String>,
+    pub message: Option<String>,
     /// Instead of `--as`: take each record's message from this field
     #[arg(long, value_name = "COLUMN", conflicts_with = "message", help_heading = FILES)]
-    pub(crate) type_field: Option<String>,
+    pub type_field: Option<String>,
     /// Take `now` from this field; repeat the option for a date and a time of day in two columns
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
-    pub(crate) time_field: Vec<String>,
+    pub time_field: Vec<String>,
     /// Take `sender` from this field [default: the sender is `file`]
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     sender_field: Option<String>,
@@ -63,19 +63,19 @@ pub struct FileArgs {
     body_field: Option<String>,
     /// Fill a field from this column: a name, a number from 1, or a path such as `data.object.id`
     #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES)]
-    pub(crate) column: Vec<String>,
+    pub column: Vec<String>,
     /// Read the records from this array inside a JSON object, such as `data.items`
     #[arg(long, value_name = "PATH", help_heading = FILES)]
-    pub(crate) records: Option<String>,
+    pub records: Option<String>,
     /// Decimal mark of numbers such as `1,250`: `point` or `comma`
     #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
-    pub(crate) decimal_mark: Vec<String>,
+    pub decimal_mark: Vec<String>,
     /// Allow this currency or unit before or after a number
     #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES)]
-    pub(crate) symbol: Vec<String>,
+    pub symbol: Vec<String>,
     /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
     #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES)]
-    pub(crate) date_order: Vec<String>,
+    pub date_order: Vec<String>,
     /// Also read times in this `strftime` format, such as `%Y%m%d`
     #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
     date_format: Vec<String>,
@@ -87,22 +87,22 @@ pub struct FileArgs {
     utc_offset: Vec<String>,
     /// Read this text as a missing value, such as `NA`
     #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
-    pub(crate) null: Vec<String>,
+    pub null: Vec<String>,
     /// Encoding, such as `windows-1251` [default: detect UTF-8, UTF-16 or Windows-1252]
     #[arg(long, value_name = "NAME", help_heading = FILES)]
     encoding: Option<String>,
     /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
     #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
-    pub(crate) delimiter: Option<String>,
+    pub delimiter: Option<String>,
     /// Skip exactly this many lines at the top [default: find the header]
     #[arg(long, value_name = "COUNT", help_heading = FILES)]
-    pub(crate) skip_lines: Option<u64>,
+    pub skip_lines: Option<u64>,
     /// End the table before the first line that starts with this text
     #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new(), help_heading = FILES)]
-    pub(crate) footer: Option<String>,
+    pub footer: Option<String>,
     /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
     #[arg(long, help_heading = FILES)]
-    pub(crate) no_header: bool,
+    pub no_header: bool,
     /// Read quotes in a table as ordinary characters
     #[arg(long, help_heading = FILES)]
     no_quotes: bool,
@@ -122,7 +122,7 @@ type ValueOption<'a> = (
 );
 
 impl FileArgs {
-    pub(crate) fn is_foreign(&self) -> bool {
+    pub fn is_foreign(&self) -> bool {
         self.message.is_some() || self.type_field.is_some()
     }
 
@@ -249,7 +249,7 @@ impl FileArgs {
         Ok(options)
     }
 
-    pub(crate) fn options(&self) -> Result<Options, Failed> {
+    pub fn options(&self) -> Result<Options, Failed> {
         let wrong = |option: &str, text: &str, expected: &str| {
             Failed::usage(format!("`{option}`: expected {expected}, found `{text}`"))
         };

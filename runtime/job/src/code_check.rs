@@ -16,7 +16,7 @@ const STACK_BYTES: usize = 256 << 10;
 static PAGES: Mutex<Option<Pages>> = Mutex::new(None);
 
 /// Takes the checksums. A thread then checks them, even while the run waits or is in a long handler, and ends the process on damage.
-pub(crate) fn start() {
+pub fn start() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
         if cfg!(target_os = "linux")
@@ -44,11 +44,11 @@ fn watch() -> io::Result<()> {
 }
 
 /// Takes the checksums of the pages that the system has loaded since.
-pub(super) fn add_new() -> Result<(), Failed> {
+pub fn add_new() -> Result<(), Failed> {
     inspect(Pages::add_new)
 }
 
-pub(crate) fn check() -> Result<(), Failed> {
+pub fn check() -> Result<(), Failed> {
     inspect(|pages| pages.check(&|| ()))
 }
 
