@@ -2,6 +2,7 @@
 
 use super::builtin;
 use pasc_console::exit::{Code, Failed};
+use pasc_console::report::say;
 use pasc_host::guard::both;
 use pasc_lang::SourceFile;
 use pasc_run::load::{self, Build, Loaded};
@@ -37,6 +38,9 @@ pub(crate) fn build_both(
     );
     if !refusals.is_empty() {
         return Err(Failed::new(Code::Found, refusals.join("\n")));
+    }
+    if shows_warnings && ordinary.end_message().is_some() {
+        say("warning: a service never runs `on end`, because its input has no end");
     }
     let [first, second] = both(|_| with_service(path, source));
     let joined = first?.read_again(&second?);

@@ -85,6 +85,7 @@ pub const DISPATCH: &str = if cfg!(pasc_threaded) {
 #[doc(hidden)]
 pub use {
     base::check,
+    codec::end,
     codec::versions as peers,
     process::Extent,
     program::{abi as bytes, abi as map, abi as state, host_value as value},

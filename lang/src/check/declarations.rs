@@ -35,6 +35,7 @@ impl<'a> Checker<'a> {
                     record: message.record?,
                 })
             })
+            .chain(self.names.end.map(|record| Some(Message { record })))
             .collect();
         let (params, state) = (all(params)?, all(state)?);
         let params_record = self.record("params", params.iter().map(|p| (&p.name, p.ty)))?;

@@ -67,7 +67,7 @@ impl Checker<'_> {
             } else if effects.sender && !region.has_sender() {
                 let message =
                     format!("`{name}` uses `sender`, but no message is being handled here");
-                Diagnostic::new(&codes::NO_SENDER, span, message)
+                no_sender(region, span, message)
             } else if effects.time && !region.has_time() {
                 let message = format!("`{name}` uses `now`, which is not available here");
                 Diagnostic::new(&codes::NO_TIME, span, message)
@@ -120,8 +120,17 @@ impl Checker<'_> {
         let has = self.scope.region.has_sender();
         if !has {
             let message = "there is no sender here, because no message is being handled";
-            self.report(Diagnostic::new(&codes::NO_SENDER, span, message));
+            self.report(no_sender(self.scope.region, span, message));
         }
         has
+    }
+}
+
+fn no_sender(region: Region, span: Span, message: impl Into<String>) -> Diagnostic {
+    let error = Diagnostic::new(&codes::NO_SENDER, span, message);
+    if region == Region::Alone {
+        error.hint("name the receiver, as in `send \"report\", Total { … }`")
+    } else {
+        error
     }
 }

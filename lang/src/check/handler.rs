@@ -1,4 +1,4 @@
-//! Handlers of messages, timers, the start and upgrades, and the timers themselves.
+//! Handlers of messages, timers, the start, the end and upgrades, and the timers themselves.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use pasc_vm::types::{Field, Type, TypeId};
 
 use super::checker::{Checker, all};
 use super::scope::{Region, Scope};
-use super::startup::Checked;
+use super::startup::{Checked, keyword};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::declared_twice;
 use crate::resolve::unqualified;
@@ -72,6 +72,7 @@ impl<'a> Checker<'a> {
         // Messages that are taken whatever they hold, and by which handler.
         let mut taken: BTreeMap<MessageId, (&str, Span)> = BTreeMap::new();
         let (mut start, mut upgrade) = (BTreeMap::new(), BTreeMap::new());
+        let mut end = BTreeMap::new();
         let mut fired: BTreeMap<(&str, &str), Span> = BTreeMap::new();
         for (module, item) in self.names.items() {
             module.clone_into(&mut self.functions.module);
@@ -104,7 +105,11 @@ impl<'a> Checker<'a> {
                 }
                 ast::Event::Start(span) => {
                     self.is_first("start", start.insert(module, *span), *span);
-                    self.start_handler(handler, item.span)
+                    self.start_or_end(Event::Start, handler, item.span)
+                }
+                ast::Event::End(span) => {
+                    self.is_first("end", end.insert(module, *span), *span);
+                    self.start_or_end(Event::End, handler, item.span)
                 }
                 ast::Event::Upgrade(span, old) => {
                     self.warn_of_upgrade_handler(handler, *span);
@@ -233,16 +238,22 @@ impl<'a> Checker<'a> {
         })
     }
 
-    fn start_handler(&mut self, handler: &ast::Handler, span: Span) -> Option<Checked> {
+    fn start_or_end(
+        &mut self,
+        event: Event,
+        handler: &ast::Handler,
+        span: Span,
+    ) -> Option<Checked> {
+        let title = format!("`on {}`", keyword(event));
         if let Some(binding) = &handler.binding {
-            let message = "`on start` takes no parameter";
+            let message = format!("{title} takes no parameter");
             self.report(Diagnostic::new(&codes::WRONG_COUNT, binding.span, message));
         }
-        self.no_guard(handler, "`on start`");
+        self.no_guard(handler, &title);
         self.scope = Scope::new(Region::Alone);
         self.bind(handler.binding.as_ref(), None);
         let block = self.block(&handler.body);
-        let checked = self.finish_startup(Event::Start, None, block, span);
+        let checked = self.finish_startup(event, None, block, span);
         checked.filter(|_| handler.binding.is_none())
     }
 

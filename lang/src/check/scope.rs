@@ -16,7 +16,7 @@ use crate::typed::{Block, Effects, FunctionId, LocalId, MAX_REGISTERS, Root};
 pub(super) enum Region {
     /// A message handler may do everything.
     Handler,
-    /// A timer or start handler has no sender.
+    /// The handler of a timer, the start or the end has no sender.
     Alone,
     /// `on upgrade` has no sender and cannot send messages.
     Upgrade,

@@ -1,4 +1,4 @@
-//! Combines the `on start` handlers of several files into one, and likewise their `on upgrade` handlers.
+//! Combines the `on start` handlers of several files into one, and likewise their `on end` and `on upgrade` handlers.
 //!
 //! The machine runs one handler of each kind. If a program has more, each becomes a function, and a new handler calls
 //! them in order. So they succeed or fail together, and `return` ends only one of them.
@@ -26,7 +26,7 @@ pub(super) struct Migration {
     pub(super) body: Option<Startup>,
 }
 
-/// `on start` or `on upgrade`, with what it needs to become a function.
+/// `on start`, `on end` or `on upgrade`, with what it needs to become a function.
 pub(super) struct Startup {
     handler: Handler,
     /// Its own effects, without those of its callees.
@@ -37,8 +37,17 @@ pub(super) struct Startup {
 /// The only local of a combined `on upgrade`: the variables of the old version.
 pub(super) const OLD: LocalId = LocalId(0);
 
+/// The word after `on`.
+pub(super) fn keyword(event: Event) -> &'static str {
+    match event {
+        Event::Start => "start",
+        Event::End => "end",
+        _ => "upgrade",
+    }
+}
+
 impl Checker<'_> {
-    /// Ends the current scope with the body of `on start` or `on upgrade`.
+    /// Ends the current scope with the body of `on start`, `on end` or `on upgrade`.
     pub(super) fn finish_startup(
         &mut self,
         event: Event,
@@ -48,13 +57,8 @@ impl Checker<'_> {
     ) -> Option<Checked> {
         let effects = self.scope.effects.clone();
         let callees = self.scope.calls.iter().map(|call| call.callee).collect();
-        let name = if event == Event::Start {
-            "start"
-        } else {
-            "upgrade"
-        };
         let handler = Handler {
-            name: name.to_string(),
+            name: keyword(event).to_string(),
             event,
             binding,
             guard: None,
@@ -78,7 +82,8 @@ impl Checker<'_> {
                 |it: &&Checked| matches!(it, Checked::Startup(it) if it.handler.event == event);
             handlers.iter().filter(has_event).count()
         };
-        let mut groups = [Event::Start, Event::Upgrade].map(|event| (count(event), Vec::new()));
+        let events = [Event::Start, Event::Upgrade, Event::End];
+        let mut groups = events.map(|event| (count(event), Vec::new()));
         let (has_migrations, mut steps) = (
             handlers
                 .iter()
@@ -102,7 +107,10 @@ impl Checker<'_> {
                 }
                 Checked::Ready(handler) => module.handlers.push(handler),
                 Checked::Startup(startup) => {
-                    match &mut groups[usize::from(startup.handler.event == Event::Upgrade)] {
+                    let index = events
+                        .iter()
+                        .position(|event| *event == startup.handler.event)?;
+                    match &mut groups[index] {
                         (1, _) => module.handlers.push(startup.handler),
                         (_, group) => group.push(startup),
                     }

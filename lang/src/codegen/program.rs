@@ -145,7 +145,7 @@ impl<'m> Generator<'m> {
             let mut code = Code::new(generator, &handler.body);
             code.bind_message(handler.binding);
             let lasts = match handler.event {
-                Event::Message(_) => false,
+                Event::Message(_) | Event::End => false,
                 // A timer that fires is set no more.
                 Event::Timer(timer) => {
                     let variable = code.module().timers[timer.0 as usize].variable;
@@ -164,6 +164,9 @@ impl<'m> Generator<'m> {
             Event::Message(message) => HandlerKind::Message(message),
             Event::Timer(timer) => HandlerKind::Timer(timer),
             Event::Start => HandlerKind::Start,
+            Event::End => {
+                HandlerKind::Message(program::MessageId(self.module.messages.len() as u32 - 1))
+            }
             Event::Upgrade => HandlerKind::Upgrade,
         };
         self.add(&handler.name, kind, guard, body, registers);

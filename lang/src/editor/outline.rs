@@ -121,6 +121,7 @@ fn event(event: &Event) -> String {
         }
         Event::Timer(name) => format!("timer {}", name.text),
         Event::Start(_) => "start".to_owned(),
+        Event::End(_) => "end".to_owned(),
         Event::Upgrade(..) => "upgrade".to_owned(),
     }
 }

@@ -135,7 +135,7 @@ impl<'s, 'a> Scope<'s, 'a> {
                     .into_iter()
                     .filter(|it| it.kind == Kind::Message);
                 messages
-                    .chain(["start", "timer", "upgrade"].map(keyword))
+                    .chain(["start", "end", "timer", "upgrade"].map(keyword))
                     .collect()
             }
             Context::Timer(None) => {

@@ -3,7 +3,7 @@
 //! Functions and constants belong to their module. Types have one name in the whole program. So do parameters, state
 //! variables and timers: hosts and saved state know them without their module, so they can move between files.
 
-use pasc_vm::program::MessageId;
+use pasc_vm::program::{MessageId, end};
 
 use super::names::*;
 use crate::diagnostics::{Diagnostic, codes};
@@ -43,6 +43,13 @@ pub(crate) fn resolve<'a>(modules: &[Module<'a>]) -> Names<'a> {
         names.constants(module);
         names.variables(module);
         names.timers(module);
+    }
+    for (_, item) in names.items() {
+        if let ast::ItemKind::Handler(handler) = &item.kind
+            && let ast::Event::End(span) = handler.event
+        {
+            names.end = names.intern(end::record(), span);
+        }
     }
     names
 }

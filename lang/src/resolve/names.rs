@@ -215,6 +215,8 @@ pub(crate) struct Names<'a> {
     /// What type parameters stand for where types are looked at now.
     pub(crate) type_arguments: Vec<(String, TypeId)>,
     pub(crate) messages: IndexMap<&'a str, MessageName>,
+    /// The record of the message of `on end`, if a file has that handler. It is numbered after the declared messages.
+    pub(crate) end: Option<TypeId>,
     pub(crate) params: IndexMap<&'a str, VariableName<'a>>,
     pub(crate) state: IndexMap<&'a str, VariableName<'a>>,
     pub(crate) timers: IndexMap<&'a str, TimerName<'a>>,
@@ -250,6 +252,7 @@ impl<'a> Names<'a> {
             packed: Packings::default(),
             type_arguments: Vec::new(),
             messages: IndexMap::new(),
+            end: None,
             params: IndexMap::new(),
             state: IndexMap::new(),
             timers: IndexMap::new(),

@@ -35,6 +35,10 @@ struct Level {
     /// The head that an `if` or `match` inside it has interrupted.
     suspended: Option<Head>,
     in_attempt: bool,
+    /// Whether it holds steps of a test, and is no part of an expression.
+    has_steps: bool,
+    /// Whether the current declaration or step is one whose blocks hold steps.
+    opens_steps: bool,
 }
 
 /// Replaces `attempt` and `fail` with names wherever they do not begin their statement. Brackets are balanced.
@@ -45,6 +49,8 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
         head: Head::None,
         suspended: None,
         in_attempt: false,
+        has_steps: false,
+        opens_steps: false,
     };
     let mut before = Token::Separator;
     let mut in_test = false;
@@ -88,6 +94,14 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
             {
                 Token::Skip
             }
+            Token::Lower("end") if outer.is_empty() && before == Token::On => Token::End,
+            Token::Lower("end")
+                if may_begin_step
+                    && level.has_steps
+                    && matches!(ahead(1), Some(Token::Separator | Token::RightBrace)) =>
+            {
+                Token::End
+            }
             Token::Lower("all") if before == Token::Skip => Token::All,
             Token::Lower("until") if before == Token::Skip => Token::Until,
             _ if may_begin_step && begins_place(token, written, ahead(1)) => Token::Lower(written),
@@ -95,6 +109,9 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
         };
         if outer.is_empty() && before == Token::Separator {
             in_test = matches!(token, Token::Test | Token::Setup);
+            level.opens_steps = in_test;
+        } else if may_begin_step {
+            level.opens_steps = level.has_steps && matches!(token, Token::If | Token::For);
         }
         match token {
             Token::LeftBrace | Token::LeftParen | Token::LeftBracket => {
@@ -169,6 +186,10 @@ impl Level {
         if before == Token::RightBrace && self.head == Head::None {
             self.head = self.suspended.take().unwrap_or(Head::None);
         }
+        let has_steps = self.opens_steps
+            && bracket == Token::LeftBrace
+            && self.suspended.is_none()
+            && self.head != Head::Pattern;
         let content = match (bracket, self.head, before) {
             (Token::LeftBrace, Head::Of(content), _) => {
                 self.head = Head::None;
@@ -183,6 +204,8 @@ impl Level {
             head: Head::None,
             suspended: None,
             in_attempt: self.in_attempt || before == Token::Attempt,
+            has_steps,
+            opens_steps: false,
         }
     }
 

@@ -37,8 +37,8 @@ impl<'s> Builder<'s> {
             return; // The lexer has reported it.
         }
         let mut expected: Vec<&str> = expected.iter().map(|name| name.trim_matches('"')).collect();
-        // These stand for tokens that the list has anyway.
-        expected.retain(|name| !["operand-if", "operand-match", "format"].contains(name));
+        // These stand for tokens that the list has anyway, or would make it too long to show.
+        expected.retain(|name| !["operand-if", "operand-match", "format", "end"].contains(name));
         if expected == ["("]
             && let Some((variant, at)) = self.small_variant(span)
         {

@@ -158,6 +158,8 @@ pub(crate) enum Token<'s> {
     Skip,
     All,
     Until,
+    /// Likewise `end` after `on`, and alone as a step.
+    End,
     #[token("volatile")]
     Volatile,
     #[token("timer")]
@@ -379,7 +381,10 @@ impl Token<'_> {
             }
             Token::Use => matches!(next, Some(Token::Lower(_) | Token::Text(_))),
             Token::Record | Token::Message | Token::Enum => matches!(next, Some(Token::Upper(_))),
-            Token::On => matches!(next, Some(Token::Upper(_) | Token::Start | Token::Timer)),
+            Token::On => matches!(
+                next,
+                Some(Token::Upper(_) | Token::Start | Token::Timer | Token::Lower("end"))
+            ),
             Token::Lower("migration") => matches!(next, Some(Token::Number(_))),
             Token::Lower("type") => matches!(next, Some(Token::Upper(_))),
             Token::Lower("setup") => matches!(next, Some(Token::Lower(_))),

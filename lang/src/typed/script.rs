@@ -73,6 +73,7 @@ pub struct Setup {
 #[derive(Clone, Debug)]
 pub enum Action {
     Start,
+    End,
     /// The message, and its sender.
     Send(ProbeId, Operand<String>),
     /// The variable, if any, gets the message.

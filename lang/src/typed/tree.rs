@@ -195,6 +195,8 @@ pub(crate) enum Event {
     Message(MessageId),
     Timer(TimerId),
     Start,
+    /// The end of the input, which is the last of [`Module::messages`].
+    End,
     Upgrade,
 }
 

@@ -96,6 +96,7 @@ fn is_limit(code: ErrorCode) -> bool {
 fn describe(input: &Input) -> String {
     match input {
         Input::Start => "`start`".to_string(),
+        Input::End => "`end`".to_string(),
         Input::Message { message, .. } => format!("`{message}`"),
         Input::Timer(timer) => format!("the timer `{}`", timer.name),
     }
@@ -148,6 +149,8 @@ impl<M: Mode> Machine<'_, M> {
         self.process.cramp_lane(number as usize % 3);
         let bytes = match &turn.input {
             Input::Start => start_input().to_vec(),
+            Input::End => pasc_vm::end::frame(self.program, &self.transcript.own_address)
+                .ok_or("no `on end`")?,
             Input::Timer(_) => {
                 let due = self.timers.due(turn.now as u64);
                 let order = due.ok_or("no timer is due")?.1.to_vec();

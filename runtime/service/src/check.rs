@@ -26,6 +26,7 @@ pub fn routes(program: &Program) -> Vec<MessageId> {
             HandlerKind::Message(*message),
         );
         program.handlers.iter().any(|handler| handler.kind == kind)
+            && program.end_message() != Some(*message)
             && !is_reserved(&name)
             && !internal.contains(&name)
             && !harmless.contains(&fingerprint_of(program, *message))

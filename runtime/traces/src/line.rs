@@ -72,7 +72,7 @@ impl<'t> Object<'t> {
 
 /// The record of the message with this name.
 pub(crate) fn find_message(program: &Program, name: &str) -> Option<TypeId> {
-    let mut records = program.messages.iter().map(|it| it.record);
+    let mut records = program.declared_messages();
     records.find(|it| record_name(program, *it) == Some(name))
 }
 

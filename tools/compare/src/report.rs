@@ -49,6 +49,9 @@ pub(crate) fn step(program: &Program, step: Step) -> String {
     if frame == timer::start_input() {
         return "`on start`".to_owned();
     }
+    if pasc_vm::end::is_end(program, frame) {
+        return "`on end`".to_owned();
+    }
     if let Some((timer, _)) = order(program, frame) {
         return format!("the handler of {}", shorten(&timer));
     }

@@ -11,6 +11,7 @@ pub(crate) fn handled_messages(program: &Program) -> Vec<TypeId> {
     for handler in &program.handlers {
         if let HandlerKind::Message(id) = handler.kind
             && let Some(message) = program.message_record(id)
+            && program.end_message() != Some(id)
             && !messages.contains(&message)
         {
             messages.push(message);

@@ -1,5 +1,6 @@
 //! What enters and leaves a process, as bytes. A value has exactly one encoding, and the decoders refuse any other.
 
+pub mod end;
 pub mod frame;
 pub(crate) mod input;
 pub(crate) mod packed;

@@ -32,7 +32,7 @@ struct Introduced {
 /// before all other frames. The error is a phrase for people.
 pub fn introduction(program: &Program, sender: &str, destination: &str) -> Result<Vec<u8>, String> {
     // Without the types that only the state uses, which an earlier release may not know.
-    let records: Vec<TypeId> = program.messages.iter().map(|it| it.record).collect();
+    let records: Vec<TypeId> = program.declared_messages().collect();
     let subset = program.types.subset(&records);
     let (types, messages) = subset.map_err(|error| format!("{error:?}"))?;
     let introduced = Introduced { types, messages };

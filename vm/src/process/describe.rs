@@ -344,6 +344,9 @@ fn describe_message(program: &Program, frame: &[u8]) -> String {
     let Some(record) = message.and_then(|message| program.message_record(message)) else {
         return String::new();
     };
+    if program.is_end_record(record) {
+        return String::new();
+    }
     match wire::decode_value(&program.types, record, frame.body) {
         Some(value) => {
             format!(

@@ -89,9 +89,9 @@ impl<'p> Listing<'p> {
             self.line(&format!("  {at:<6} {}: {ty}", field.name));
         }
         self.line("\nmessages");
-        for message in &program.messages {
-            let text = self.record(message.record);
-            let fingerprint = types.fingerprint(message.record);
+        for record in program.declared_messages() {
+            let text = self.record(record);
+            let fingerprint = types.fingerprint(record);
             self.line(&format!("  {text:<60} ; fingerprint {fingerprint:016x}"));
         }
     }

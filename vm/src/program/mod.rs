@@ -11,6 +11,8 @@ pub mod debugging;
 #[doc(hidden)]
 pub mod decimal;
 pub mod disassemble;
+#[doc(hidden)]
+pub mod end;
 pub mod file;
 pub mod float;
 #[doc(hidden)]
@@ -412,7 +414,7 @@ impl Program {
         let index = self
             .messages
             .iter()
-            .position(|m| self.types.name(m.record) == name)?;
+            .position(|m| self.types.name(m.record) == name && name != end::NAME)?;
         Some(MessageId(index as u32))
     }
 

@@ -286,6 +286,7 @@ impl Checker<'_> {
                 known.push(record);
                 known.len() - 1
             });
-        MessageId((self.names.messages.len() + index) as u32)
+        let first = self.names.messages.len() + usize::from(self.names.end.is_some());
+        MessageId((first + index) as u32)
     }
 }

@@ -34,6 +34,11 @@ impl Checker<'_> {
     ) -> Option<Action> {
         Some(match step {
             StepKind::Start => Action::Start,
+            StepKind::End if self.names.end.is_none() => {
+                let message = "the step `end` runs `on end`, which this program does not have";
+                return self.reject(Diagnostic::new(&codes::UNKNOWN_NAME, span, message));
+            }
+            StepKind::End => Action::End,
             StepKind::Send { message, from } => {
                 let sent = self.addressed((message, Some(from)), false, variables, span)?;
                 Action::Send(sent.probe?, sent.to?)

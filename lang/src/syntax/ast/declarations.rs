@@ -227,6 +227,8 @@ pub enum Event {
     Timer(Name),
     /// The start of the process's work; the word's place.
     Start(Span),
+    /// The end of the input; the word's place.
+    End(Span),
     /// The state of another version was loaded; the word's place, and the type of what is handed over of it.
     Upgrade(Span, Option<Type>),
 }

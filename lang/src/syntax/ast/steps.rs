@@ -66,6 +66,8 @@ pub struct TestLet {
 pub enum StepKind {
     /// `start`
     Start,
+    /// `end`
+    End,
     /// `send Message { … } from address`
     Send {
         /// The message.

@@ -130,7 +130,9 @@ enums! {
         own::ItemKind::Setup(it) => old::ItemKind::Test(it.convert()),
     };
     Use { Library(a), File(a) };
-    Event { Message(a), Timer(a), Start(a), Upgrade(a, b) };
+    Event { Message(a), Timer(a), Start(a), Upgrade(a, b) } else {
+        own::Event::End(span) => encode::end(span),
+    };
     TypeForm { Named, Tuple, Function, FunctionWithResult, Sized } else {
         own::TypeForm::Var | own::TypeForm::Inferred => old::TypeForm::Named,
     };

@@ -45,6 +45,11 @@ impl Convert for own::Migration {
     }
 }
 
+/// The handler of a message.
+pub(super) fn end(span: Span) -> Event {
+    Event::Message(vec![name(pasc_vm::program::end::NAME, span)])
+}
+
 /// A record with one field.
 impl Convert for own::Alias {
     type Released = Fields;
@@ -304,6 +309,7 @@ fn step(own::Step { kind, span }: own::Step) -> Vec<Step> {
     let mut body = Vec::new();
     let kind = match kind {
         own::StepKind::Start => StepKind::Start,
+        own::StepKind::End => tagged("end as step", leaf(ExprKind::Bool(true), span)),
         own::StepKind::Send { message, from } => StepKind::Send {
             message: message.convert(),
             from: from.convert(),

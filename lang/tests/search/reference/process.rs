@@ -12,6 +12,7 @@ use super::{Result, Stop};
 #[derive(Clone)]
 pub(crate) enum Input {
     Start,
+    End,
     Message { message: Value, from: Value },
     Timer(Timer),
 }
@@ -182,7 +183,7 @@ impl<'p> Evaluator<'p> {
 
     fn run_handlers(&mut self, input: &Input) -> Result<()> {
         let argument = match input {
-            Input::Start => None,
+            Input::Start | Input::End => None,
             Input::Message { message, from } => {
                 self.sender = from.clone();
                 Some(message.received())
@@ -194,7 +195,7 @@ impl<'p> Evaluator<'p> {
         };
         let mut handlers = self.declared.handlers.clone();
         handlers.retain(|(_, handler)| match (&handler.event, input) {
-            (Event::Start(_), Input::Start) => true,
+            (Event::Start(_), Input::Start) | (Event::End(_), Input::End) => true,
             (Event::Timer(name), Input::Timer(timer)) => name.text == timer.name,
             (Event::Message(names), Input::Message { message, .. }) => {
                 names.iter().any(|name| name.text == message.parts().0.name)
@@ -210,8 +211,8 @@ impl<'p> Evaluator<'p> {
                     false => Ok(false),
                 }
             })?;
-            // Every module's `on start` runs.
-            if has_run && !matches!(input, Input::Start) {
+            // Every module's `on start` and `on end` run.
+            if has_run && !matches!(input, Input::Start | Input::End) {
                 break;
             }
         }

@@ -130,6 +130,7 @@ impl<'p> Runner<'p> {
                     if matches!(
                         step,
                         StepKind::Start
+                            | StepKind::End
                             | StepKind::Send { .. }
                             | StepKind::Assert(_)
                             | StepKind::Expect { .. }
@@ -292,6 +293,7 @@ impl<'p> Runner<'p> {
         let evaluator = &mut self.evaluator;
         match step {
             StepKind::Start => self.input(number, Input::Start),
+            StepKind::End => self.input(number, Input::End),
             StepKind::Send { message, from } => {
                 let (message, from) = (evaluator.record(message)?, evaluator.expr(from)?);
                 self.input(number, Input::Message { message, from })

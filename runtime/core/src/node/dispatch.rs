@@ -41,6 +41,10 @@ impl Core {
     ) -> Result<Option<Route>, Halt> {
         match self.route(driver, frame) {
             Some(Route::Process(process)) => {
+                // A node's input has no end.
+                if pasc_vm::end::is_end(self.processes[process].program(), frame) {
+                    return Ok(None);
+                }
                 self.copies.note_arrival(process, frame);
                 self.deliver(driver, process, frame).map(|_| None)
             }

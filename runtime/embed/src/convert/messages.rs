@@ -32,10 +32,13 @@ impl Messages {
         {
             return Err(misfit.within(std::any::type_name::<T>()));
         }
-        let known = program.messages.iter();
-        let known: Vec<_> = known.map(|it| program.types.name(it.record)).collect();
+        let records = Vec::from_iter(program.declared_messages());
+        let known: Vec<_> = records
+            .iter()
+            .map(|record| program.types.name(*record))
+            .collect();
         for name in &messages.names {
-            let record = program.messages[position("message", name, known.iter())?].record;
+            let record = records[position("message", name, known.iter())?];
             check(program, record, direction, &|probe| {
                 drop(messages.read::<T, _>(name, probe))
             })

@@ -37,7 +37,7 @@ pub(crate) struct Messages<'p> {
 }
 
 fn messages(program: &Program) -> Vec<(&str, TypeId)> {
-    let records = program.messages.iter().map(|message| message.record);
+    let records = program.declared_messages();
     records
         .filter_map(|record| Some((record_name(program, record)?, record)))
         .collect()

@@ -360,9 +360,8 @@ impl<'p> Codec<'p> {
         let types = &program.types;
         let message = find_message(program, name).ok_or_else(|| {
             let names: Vec<String> = program
-                .messages
-                .iter()
-                .map(|m| types.name(m.record))
+                .declared_messages()
+                .map(|record| types.name(record))
                 .collect();
             let hint = did_you_mean(name, names.iter().map(String::as_str));
             format!("the program has no message `{}`{hint}", brief(name))

@@ -47,6 +47,7 @@ fn computes(action: &Action) -> bool {
     };
     match action {
         Action::Start
+        | Action::End
         | Action::Advance(Operand::Constant(_))
         | Action::ExpectNothing
         | Action::ExpectError(..)

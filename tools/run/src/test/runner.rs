@@ -233,6 +233,14 @@ impl<'a, 'p> Runner<'a, 'p> {
         self.handle(&frame)
     }
 
+    /// Runs `on end`.
+    pub(super) fn end(&mut self) -> Stepped {
+        match pasc_vm::end::frame(self.program, self.own) {
+            Some(frame) => self.handle(&frame),
+            None => Ok(()),
+        }
+    }
+
     /// Lets time pass; what becomes due on the way fires at its deadline.
     pub(super) fn advance(&mut self, micros: u64) -> Stepped {
         let too_far = || (Code::Found, "the time is too large".to_owned());

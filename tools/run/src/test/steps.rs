@@ -50,6 +50,7 @@ impl<'a> Runner<'a, '_> {
     fn step(&mut self, action: &'a Action, rest: Rest, span: &mut Span) -> Stepped {
         match action {
             Action::Start => self.handle(&start_input())?,
+            Action::End => self.end()?,
             Action::Send(probe, from) => self.send(*probe, from)?,
             Action::Advance(Operand::Constant(micros)) => self.advance(*micros)?,
             Action::Advance(Operand::Computed(probe)) => match self.value(*probe)?.1 {

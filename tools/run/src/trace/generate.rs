@@ -77,6 +77,7 @@ pub(crate) fn messages(program: &Program, wanted: &[String]) -> Result<Vec<Messa
             .any(|handler| handler.kind == HandlerKind::Message(id))
     };
     let all = (0..program.messages.len() as u32).map(MessageId);
+    let all = all.filter(|id| program.end_message() != Some(*id));
     let handled: Vec<MessageId> = all.filter(|id| has_handler(*id)).collect();
     if handled.is_empty() {
         let text = format!("the program `{}` handles no messages", program.name);

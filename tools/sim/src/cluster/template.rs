@@ -13,10 +13,7 @@ use toml::Value as Toml;
 
 /// A message of a program by its name.
 pub(crate) fn message(program: &Program, name: &str) -> Option<MessageId> {
-    let named =
-        |message: &pasc_vm::program::MessageSchema| program.types.name(message.record) == name;
-    let index = program.messages.iter().position(named)?;
-    Some(MessageId(index as u32))
+    program.find_message(name)
 }
 
 /// That programs do not have a message, with the nearest one that they have.

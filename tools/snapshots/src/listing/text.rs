@@ -109,18 +109,14 @@ fn state(program: &Program) -> Vec<String> {
 
 /// Renaming a type changes its fingerprint, so those come from the original program.
 fn messages(program: &Program, original: &Program) -> Vec<String> {
-    let mut lines = Vec::from_iter(program.messages.iter().map(|message| {
-        let fields = program.types.fields(message.record).iter();
+    let mut lines = Vec::from_iter(program.declared_messages().map(|record| {
+        let fields = program.types.fields(record).iter();
         let fields =
             Vec::from_iter(fields.map(|field| types::field(program, &field.name, field.ty, None)));
-        let text = format!(
-            "{} {{ {} }}",
-            program.types.name(message.record),
-            fields.join(", ")
-        );
+        let text = format!("{} {{ {} }}", program.types.name(record), fields.join(", "));
         format!(
             "{text:<60} ; fingerprint {:016x}",
-            original.types.fingerprint(message.record)
+            original.types.fingerprint(record)
         )
     }));
     lines.sort();
