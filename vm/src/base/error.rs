@@ -60,6 +60,24 @@ codes! {
     19 NotANumber "the result is not a number";
 }
 
+impl ErrorCode {
+    /// Whether the handler has run out of a resource, and might succeed with more of it.
+    #[doc(hidden)]
+    pub fn is_limit(self) -> bool {
+        use ErrorCode::*;
+        matches!(
+            self,
+            OutOfFuel
+                | ArenaFull
+                | StateFull
+                | MessageTooLarge
+                | TooManyOutputs
+                | OutOfMemory
+                | CallDepth
+        )
+    }
+}
+
 codes! {
     /// Why an input was refused.
     Refusal "F":

@@ -146,6 +146,9 @@ impl Lane {
         if let Some(kind) = kind.filter(|kind| **kind != ErrorCode::Assertion) {
             self.work.note_reason(kind.text().as_bytes());
         }
+        if kind.is_some_and(|kind| kind.is_limit()) {
+            self.caught_limit = code;
+        }
         self.work.error_place = ErrorPlace::default();
         let state_words = self.constants.limits.state_words;
         let to = self

@@ -128,6 +128,8 @@ pub(crate) struct Lane {
     pub(crate) decoded_words: usize,
     /// How many frames the last handler that completed has sent. Only a receipt reads it.
     pub(crate) outputs: usize,
+    /// The number of the last limit that an attempt has caught since the input entered, or 0. Only the host reads it.
+    pub(crate) caught_limit: u8,
     /// The epoch of the lane's state copy when the message entered.
     pub(crate) epoch: u64,
     /// `halt` of the handler's body: the lane's token for the whole body.
@@ -204,6 +206,7 @@ impl Lane {
             chosen: None,
             decoded_words: 0,
             outputs: 0,
+            caught_limit: 0,
             epoch: 0,
             token: (0, 0),
             progress: poison,
@@ -299,6 +302,7 @@ impl Lane {
         touch(self.frame.as_slice());
         self.work.refuel(self.constants.limits.instructions);
         self.work.tally = 0;
+        self.caught_limit = 0;
         self.epoch = own.epoch();
         self.start = mark(0, self.stamp());
         self.progress = self.start;

@@ -21,6 +21,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
         chosen,
         decoded_words,
         outputs: _,
+        caught_limit: _,
         epoch,
         token,
         progress,

@@ -45,7 +45,8 @@ impl Visit for Lane {
             kind,
             chosen,
             decoded_words,
-            outputs: _, // only for receipts
+            outputs: _,      // only for receipts
+            caught_limit: _, // only for the host
             epoch,
             token,
             progress,

@@ -5,6 +5,7 @@
 
 use super::failure::Described;
 use super::{Mode, Process};
+use crate::base::error::ErrorCode;
 use crate::base::limits::Limits;
 use crate::codec::timer::start_input;
 use crate::gate::record::{is_intact, needs_sync};
@@ -55,6 +56,18 @@ impl<M: Mode> Process<M> {
     /// Whether it has two lanes, and so gives receipts.
     pub fn is_hardened(&self) -> bool {
         self.gate.parts().0.len() > 1
+    }
+
+    /// The last limit that an `attempt` caught in the latest input or probe. One lane's note is enough, so a fault cannot hide it.
+    pub fn caught_limit(&self) -> Option<ErrorCode> {
+        let (lanes, _) = self.gate.parts();
+        lanes
+            .iter()
+            .filter(|lane| lane.caught_limit != 0)
+            .find_map(|lane| {
+                let mut codes = ErrorCode::ALL.iter().copied();
+                codes.find(|code| code.is_limit() && *code as u8 == lane.caught_limit)
+            })
     }
 
     /// `None` if there is no second lane, or if its notes show that the input did not end properly.
