@@ -16,7 +16,7 @@ pub use crate::stream::Stream;
 pub use encoding_rs::Encoding;
 pub use header::{Layout, Wanted};
 pub use messages::{find_message, named};
-pub use write::CsvWriter;
+pub use write::{CsvWriter, Looks};
 
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};

@@ -23,11 +23,14 @@ mod body;
 #[doc(hidden)]
 pub(crate) mod members;
 pub(crate) mod parse;
+pub(crate) mod places;
 pub(crate) mod read;
 pub(crate) mod rules;
 pub(crate) mod typed;
 mod write;
 
+#[doc(hidden)]
+pub use crate::spelling::dates::is_date;
 pub use parse::parse;
 pub use read::{
     describe, encode_open_request, encode_request, read, read_request, read_stored, read_text,
@@ -212,6 +215,67 @@ mod tests {
         assert_written(&of(work), &Value::Variant(0, vec![]), "\"Idle\"");
         let busy = Value::Variant(1, vec![Value::Int(2), tuple]);
         assert_written(&of(work), &busy, "{\"Busy\": [2, [1, \"a\"]]}");
+    }
+
+    #[test]
+    fn values_for_people_read_back() {
+        let check = |(types, ty): &(TypeTable, TypeId), value: Value| {
+            let mut text = String::new();
+            write_as(Style::PEOPLE, types, *ty, &value, &mut text);
+            assert_eq!(read(types, *ty, &parse(&text).unwrap(), "v"), Ok(value));
+            text
+        };
+        let duration = table(|_, _, _| Type::Duration);
+        for (micros, text) in [
+            (0, "0s"),
+            (-1, "-1us"),
+            (250_000, "250ms"),
+            (5_400_000_000, "1h30m"),
+            (-86_401_500_000, "-1d1.5s"),
+            (1_896_048_000_000_000, "2030-01-31T00:00:00Z"),
+            (i64::MIN, "-106751991d4h54.775808s"),
+        ] {
+            assert_eq!(
+                check(&duration, Value::Duration(micros)),
+                format!("{text:?}")
+            );
+        }
+        for seed in 0..6400_i64 {
+            let micros = seed.wrapping_mul(0x5851_f42d_4c95_7f2d) >> (seed % 64);
+            check(&duration, Value::Duration(micros));
+        }
+        let date = table(|ty, _, _| Type::Record {
+            name: "Date".to_owned(),
+            fields: ["year", "month", "day"]
+                .map(|name| Field {
+                    name: name.to_owned(),
+                    ty,
+                })
+                .into(),
+        });
+        for (fields, text) in [
+            ([2030, 1, 31], r#""2030-01-31""#),
+            ([1, 1, 1], r#""0001-01-01""#),
+            ([2030, 2, 29], r#"{"year": 2030, "month": 2, "day": 29}"#),
+            ([0, 1, 1], r#"{"year": 0, "month": 1, "day": 1}"#),
+        ] {
+            assert_eq!(
+                check(&date, Value::Record(fields.map(Value::Int).into())),
+                text
+            );
+        }
+        check(
+            &date,
+            Value::Record([1, i64::MAX, i64::MIN].map(Value::Int).into()),
+        );
+        for text in [
+            "2030-02-29",
+            "2030-1-31",
+            "+030-01-31",
+            "2030-01-31T00:00:00Z",
+        ] {
+            assert_refused(&date, &format!("{text:?}"), "is not a valid date");
+        }
     }
 
     #[test]

@@ -3,6 +3,7 @@
 //! [`Rules`] also remember what each field has shown so far. That can lead to an error or a warning, but never changes a value.
 
 use super::members::{Member, Raw, both_match, follow, position};
+use crate::spelling::dates::{self, Date};
 use crate::spelling::numbers::{Mark, Number};
 use crate::spelling::times::{self, DateOrder};
 use crate::spelling::{Setting, Spelling, Unreadable, cited, names};
@@ -281,6 +282,13 @@ impl Column {
         agrees(&self.mark, number.mark)
             .then_some(number)
             .ok_or(Unreadable::MixedMarks)
+    }
+
+    pub(super) fn date(&self, text: &str) -> Result<Date, Unreadable> {
+        let (date, order) = dates::read(text, &self.spelling)?;
+        agrees(&self.order, order)
+            .then_some(date)
+            .ok_or(Unreadable::MixedOrders)
     }
 
     pub(crate) fn micros(&self, raw: Raw, text: &str) -> Result<i64, Unreadable> {

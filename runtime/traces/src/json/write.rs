@@ -1,7 +1,9 @@
 //! Writes JSON by type, straight from the bytes of a value.
 
 use super::body::{Cursor, compare, push_value};
+use super::places::Places;
 use crate::numbers::{confirm, push_float, push_int};
+use crate::spelling::dates::{self, is_date};
 use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
 use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
@@ -33,9 +35,15 @@ pub enum Style {
     Portable,
     /// For other programs: a `Decimal` is a number, and a duration has this form.
     Readable(Durations),
+    /// Like `Readable`, but a `Date` is `"2030-01-31"`, and [`Durations::Auto`] writes a length of time as `"1h30m"`. An invalid
+    /// `Date` or `Decimal` stays a record, so two values of one type never look the same.
+    People(Durations),
 }
 
 impl Style {
+    /// The style for people, where no option chooses the form of durations.
+    pub const PEOPLE: Style = Style::People(Durations::Auto);
+
     pub fn quoting(quotes_integers: bool) -> Style {
         match quotes_integers {
             true => Style::QuotedIntegers,
@@ -45,7 +53,7 @@ impl Style {
 
     fn quotes(self, int: i64) -> bool {
         match self {
-            Style::Plain | Style::Readable(_) => false,
+            Style::Plain | Style::Readable(_) | Style::People(_) => false,
             Style::QuotedIntegers => true,
             Style::Portable => int.unsigned_abs() > MAX_EXACT_INTEGER,
         }
@@ -60,12 +68,14 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
     let mut writer = Writer {
         style,
         types,
+        places: Places::default(),
         is_message: false,
         input: Cursor(&bytes),
         out,
     };
     // A simple value says itself what it is, and callers may rely on that.
     match value {
+        Value::Duration(_) if matches!(style, Style::People(_)) => writer.value_of(&Type::Duration),
         Value::Int(_) | Value::Duration(_) => writer.value_of(&Type::Int),
         Value::Float(_) => writer.value_of(&Type::Float),
         Value::Bool(_) => writer.value_of(&Type::Bool),
@@ -84,7 +94,7 @@ pub fn write_body(
     body: &[u8],
     out: &mut String,
 ) -> Option<()> {
-    write_first(style, types, ty, body, out)?
+    write_first(style, Places::default(), types, ty, body, out)?
         .is_empty()
         .then_some(())
 }
@@ -92,6 +102,7 @@ pub fn write_body(
 /// Like [`write_body`], for the value that the bytes start with. Returns the bytes after it.
 pub(crate) fn write_first<'b>(
     style: Style,
+    places: Places,
     types: &TypeTable,
     ty: TypeId,
     body: &'b [u8],
@@ -100,6 +111,7 @@ pub(crate) fn write_first<'b>(
     let mut writer = Writer {
         style,
         types,
+        places,
         is_message: true,
         input: Cursor(body),
         out,
@@ -111,6 +123,7 @@ pub(crate) fn write_first<'b>(
 struct Writer<'a> {
     style: Style,
     types: &'a TypeTable,
+    places: Places<'a>,
     /// In a message, keys must ascend and addresses cannot be empty.
     is_message: bool,
     input: Cursor<'a>,
@@ -123,7 +136,7 @@ impl<'a> Writer<'a> {
     }
 
     fn value_of(&mut self, ty: &'a Type) -> Option<()> {
-        if let Style::Readable(durations) = self.style
+        if let Style::Readable(durations) | Style::People(durations) = self.style
             && self.readable(ty, durations).is_some()
         {
             return Some(());
@@ -142,7 +155,9 @@ impl<'a> Writer<'a> {
             }
             Type::Float => {
                 let float = self.input.float()?;
+                let start = self.out.len();
                 self.word(self.quotes(float), |out| push_float(float, out));
+                self.places.pad(start, self.out);
             }
             Type::Bool => *self.out += if self.input.bool()? { "true" } else { "false" },
             Type::Text => quote(self.input.text()?, self.out),
@@ -164,14 +179,17 @@ impl<'a> Writer<'a> {
             }
             Type::Set { element } | Type::OrderedSet { element } => self.set(*element)?,
             Type::Map { key, value } | Type::OrderedMap { key, value } => self.map(*key, *value)?,
-            Type::Record { fields, .. } => {
+            Type::Record { name, fields } => {
+                let places = self.places;
                 self.out.push('{');
                 for (index, field) in fields.iter().enumerate() {
                     separate(index, self.out);
                     quote(&field.name, self.out);
                     *self.out += ": ";
+                    self.places = places.of_field(name, &field.name);
                     self.value(field.ty)?;
                 }
+                self.places = places;
                 self.out.push('}');
             }
             Type::Tuple { elements } => self.array(elements.iter().copied())?,
@@ -193,17 +211,31 @@ impl<'a> Writer<'a> {
         Some(())
     }
 
-    /// Writes a duration or a valid `Decimal`. Returns `None`, and does nothing, for any other value.
+    /// Writes a duration, a valid `Decimal`, or for people a valid `Date`. Returns `None`, and does nothing, for any other value.
     fn readable(&mut self, ty: &Type, durations: Durations) -> Option<()> {
         let mut input = self.input;
         match ty {
             Type::Duration if durations != Durations::Micros => {
                 let micros = input.int()?;
                 self.out.push('"');
-                times::write(micros, durations, self.out);
+                if self.style == Style::PEOPLE {
+                    times::write_for_people(micros, self.out);
+                } else {
+                    times::write(micros, durations, self.out);
+                }
                 self.out.push('"');
             }
-            _ if is_decimal(self.types, ty) => write_decimal(input.int()?, input.int()?, self.out)?,
+            Type::Record { .. } if is_decimal(self.types, ty) => {
+                let start = self.out.len();
+                write_decimal(input.int()?, input.int()?, self.out)?;
+                self.places.pad(start, self.out);
+            }
+            Type::Record { .. }
+                if matches!(self.style, Style::People(_)) && is_date(self.types, ty) =>
+            {
+                let date = dates::valid([input.int()?, input.int()?, input.int()?])?;
+                self.word(true, |out| dates::write(date, out));
+            }
             _ => return None,
         }
         self.input = input;

@@ -2,6 +2,7 @@
 //!
 //! A text with one meaning is read. A text with two is refused, and the error names the option that decides.
 
+pub(crate) mod dates;
 pub mod names;
 pub mod numbers;
 pub mod times;
@@ -81,6 +82,8 @@ pub enum Unreadable {
     TooPrecise,
     NotBool,
     NotTime,
+    NotDate,
+    TimeInDate,
     AmbiguousDate,
     MixedOrders,
     NoUnit,
@@ -105,6 +108,8 @@ impl Unreadable {
             Unreadable::TooPrecise => "has more digits than the field's type can hold",
             Unreadable::NotBool => "is not `true`, `false`, `yes`, `no`, `1` or `0`",
             Unreadable::NotTime => "is not a valid time or duration",
+            Unreadable::NotDate => "is not a valid date such as `2030-01-31`",
+            Unreadable::TimeInDate => "has a time of day, which a `Date` cannot hold",
             Unreadable::AmbiguousDate => {
                 "is ambiguous: the order of day, month and year is unclear"
             }
@@ -134,6 +139,12 @@ impl Unreadable {
             Unreadable::NotBool => "`--null TEXT` reads a text as a missing value",
             Unreadable::NotTime => {
                 "check `--date-order`, or give the format, as in `--date-format '%Y%m%d %H%M'`"
+            }
+            Unreadable::NotDate => {
+                "check `--date-order`, or give the format, as in `--date-format %Y%m%d`"
+            }
+            Unreadable::TimeInDate => {
+                "declare the field as `duration`, or drop the time by giving the format, as in `--date-format '%F %T'`"
             }
             Unreadable::AmbiguousDate | Unreadable::MixedOrders => {
                 "choose with `--date-order dmy`, `mdy` or `ymd`"

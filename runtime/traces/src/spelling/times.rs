@@ -9,6 +9,8 @@ use chrono::format::{self, Parsed, StrftimeItems};
 use chrono::{DateTime, Datelike, Month, NaiveDate, NaiveTime, SecondsFormat, Weekday};
 
 const SECOND: i64 = 1_000_000;
+/// Unless an option decides, a longer duration is written as a time.
+const YEAR: u64 = 366 * 86_400 * SECOND as u64;
 /// As in POSIX, the years 69 to 99 are in the 20th century.
 const FIRST_SHORT_YEAR: u32 = 69;
 
@@ -30,11 +32,15 @@ pub struct Time {
 
 /// The parts of a time, as they are written.
 #[derive(Default)]
-struct Written<'t> {
+pub(super) struct Written<'t> {
     date: [&'t str; 3],
     has_dots: bool,
-    clock: Option<NaiveTime>,
+    pub(super) clock: Option<NaiveTime>,
     offset_seconds: Option<i32>,
+}
+
+pub(super) fn written(text: &str) -> Option<Written<'_>> {
+    Scanner(text).written()
 }
 
 /// Reads a date, with or without a time of day.
@@ -97,7 +103,8 @@ fn instant(date: NaiveDate, clock: NaiveTime, offset_seconds: i32) -> i64 {
     date.and_time(clock).and_utc().timestamp_micros() - i64::from(offset_seconds) * SECOND
 }
 
-fn formatted(text: &str, format: &str, spelling: &Spelling) -> Option<i64> {
+#[inline]
+pub(super) fn parsed(text: &str, format: &str) -> Option<Parsed> {
     let mut parsed = Parsed::new();
     format::parse(&mut parsed, text, StrftimeItems::new(format)).ok()?;
     // `%Y` also takes two digits, but nobody means the year 30.
@@ -107,6 +114,11 @@ fn formatted(text: &str, format: &str, spelling: &Spelling) -> Option<i64> {
     {
         return None;
     }
+    Some(parsed)
+}
+
+fn formatted(text: &str, format: &str, spelling: &Spelling) -> Option<i64> {
+    let mut parsed = parsed(text, format)?;
     // Each setter leaves a part alone if the text had it.
     let _ = parsed.set_minute(0);
     let clock = match parsed.hour_mod_12() {
@@ -122,21 +134,37 @@ fn formatted(text: &str, format: &str, spelling: &Spelling) -> Option<i64> {
     if !has_year && parsed.month().or(day).is_none() && parsed.timestamp().is_none() {
         return Some(instant(NaiveDate::default(), clock.ok()?, 0));
     }
-    if day.is_none() && parsed.weekday().is_none() {
+    let offset = parsed.offset().or(spelling.utc_offset_seconds)?;
+    Some(instant(day_of(&mut parsed)?, clock.ok()?, offset))
+}
+
+/// A month or a year alone stands for its first day.
+pub(super) fn day_of(parsed: &mut Parsed) -> Option<NaiveDate> {
+    if parsed.day().or(parsed.ordinal()).is_none() && parsed.weekday().is_none() {
         let _ = (parsed.set_month(1), parsed.set_day(1));
     }
-    let offset = parsed.offset().or(spelling.utc_offset_seconds)?;
     let date = parsed.to_naive_date().ok()?;
-    let date = checked_date(
+    checked_date(
         date.year(),
         parsed.month().unwrap_or(date.month()),
         parsed.day().unwrap_or(date.day()),
-    )?;
-    Some(instant(date, clock.ok()?, offset))
+    )
 }
 
 impl Written<'_> {
-    fn day(&self, given: Option<DateOrder>) -> Result<(NaiveDate, Option<DateOrder>), Unreadable> {
+    /// Whether the date starts with its year, or has the name of its month.
+    pub(super) fn shows_order(&self) -> bool {
+        self.date[0].len() == 4
+            || self
+                .date
+                .iter()
+                .any(|part| part.starts_with(char::is_alphabetic))
+    }
+
+    pub(super) fn day(
+        &self,
+        given: Option<DateOrder>,
+    ) -> Result<(NaiveDate, Option<DateOrder>), Unreadable> {
         use DateOrder::{Dmy, Mdy, Ymd};
         let [first, second, third] = self.date;
         let is_name = |part: &str| part.starts_with(char::is_alphabetic);
@@ -354,28 +382,74 @@ pub enum Durations {
 
 /// Appends a duration as `2030-01-31T08:00:00Z`, as `1.5s` or as a number.
 pub fn write(micros: i64, form: Durations, out: &mut String) {
-    const YEAR: u64 = 366 * 86_400 * SECOND as u64;
     let is_time = match form {
         Durations::Auto => micros.unsigned_abs() > YEAR,
         Durations::Time => true,
         Durations::Seconds => false,
         Durations::Micros => return push_int(micros, out),
     };
-    match DateTime::from_timestamp_micros(micros) {
-        Some(time) if is_time && (1..=9999).contains(&time.year()) => {
-            let text = time.to_rfc3339_opts(SecondsFormat::AutoSi, true);
-            confirm(
-                text.split_at_checked(10)
-                    .and_then(|(date, clock)| calendar::micros(date, clock))
-                    == Some(micros),
-            );
-            out.push_str(&text);
-        }
-        _ => {
-            write_decimal(micros / SECOND, micros % SECOND * SECOND * SECOND, out);
-            out.push('s');
-        }
+    if !is_time || write_time(micros, out).is_none() {
+        write_seconds(micros, out);
     }
+}
+
+/// Like [`write()`] with [`Durations::Auto`], but a length of time is written as `1h30m`.
+pub fn write_for_people(micros: i64, out: &mut String) {
+    if micros.unsigned_abs() <= YEAR || write_time(micros, out).is_none() {
+        write_length(micros, out);
+    }
+}
+
+/// Returns `None`, and appends nothing, outside the years 1 to 9999.
+fn write_time(micros: i64, out: &mut String) -> Option<()> {
+    let time =
+        DateTime::from_timestamp_micros(micros).filter(|time| (1..=9999).contains(&time.year()))?;
+    let text = time.to_rfc3339_opts(SecondsFormat::AutoSi, true);
+    confirm(
+        text.split_at_checked(10)
+            .and_then(|(date, clock)| calendar::micros(date, clock))
+            == Some(micros),
+    );
+    out.push_str(&text);
+    Some(())
+}
+
+fn write_seconds(micros: i64, out: &mut String) {
+    write_decimal(micros / SECOND, micros % SECOND * SECOND * SECOND, out);
+    out.push('s');
+}
+
+fn write_length(micros: i64, out: &mut String) {
+    if micros != 0 && micros / SECOND == 0 {
+        let (count, unit) = if micros % 1000 == 0 {
+            (micros / 1000, "ms")
+        } else {
+            (micros, "us")
+        };
+        push_int(count, out);
+        return out.push_str(unit);
+    }
+    let start = out.len();
+    if micros < 0 {
+        out.push('-');
+    }
+    let mut rest = micros;
+    for (unit, size) in [
+        ('d', 86_400 * SECOND),
+        ('h', 3600 * SECOND),
+        ('m', 60 * SECOND),
+    ] {
+        if rest / size != 0 {
+            push_int((rest / size).abs(), out);
+            out.push(unit);
+        }
+        rest %= size;
+    }
+    if rest != 0 || micros == 0 {
+        write_seconds(rest.abs(), out);
+    }
+    // Both sides of a run read the same table of units.
+    confirm(crate::time::duration(&out[start..]) == Some(micros));
 }
 
 /// A length of time for a message, such as `1h 30m`.

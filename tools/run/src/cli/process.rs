@@ -122,8 +122,11 @@ fn param(program: &Program, name: &str, text: &str) -> Result<Value, String> {
                 Some(Type::Option { value }) => program.types.get(*value),
                 other => other,
             };
-            let has_text_form =
-                inner.is_some_and(|it| *it == Type::Duration || is_decimal(&program.types, it));
+            let has_text_form = inner.is_some_and(|it| {
+                *it == Type::Duration
+                    || is_decimal(&program.types, it)
+                    || json::is_date(&program.types, it)
+            });
             if has_text_form && json::parse(text).is_err() {
                 return json::read_with_defaults(program, ty, &text.into(), &place);
             }

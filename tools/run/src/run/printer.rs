@@ -4,7 +4,7 @@ use clap::ValueEnum;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::checksums::{NAME, Stamper};
-use pasc_traces::foreign::{CsvWriter, find_message};
+use pasc_traces::foreign::{CsvWriter, Looks, find_message};
 use pasc_traces::json::{self, Style};
 use pasc_traces::spelling::times::Durations;
 use pasc_traces::{Whose, jsonl};
@@ -70,7 +70,13 @@ impl Printer {
             style: printing.style(),
             names_sender: processes.len() > 1,
             only: Vec::new(),
-            csv: CsvWriter::new(printing.durations, !printing.keeps_formulas),
+            csv: CsvWriter::new(
+                Looks {
+                    durations: printing.durations,
+                    ..Looks::default()
+                },
+                !printing.keeps_formulas,
+            ),
             columns: None,
             text: String::new(),
         };

@@ -14,7 +14,8 @@ use super::read::describe;
 use super::write::{is_decimal, is_named};
 use crate::near::did_you_mean;
 use crate::numbers;
-use crate::spelling::{self, cited, names};
+use crate::spelling::dates::{self, is_date};
+use crate::spelling::{self, Unreadable, cited, names};
 use crate::time::{self, Zone};
 use crate::unusable::brief;
 use pasc_vm::program::FieldDefault;
@@ -284,6 +285,14 @@ impl<'a> Typed<'a> {
                 let fields = self.variant(text)?;
                 check_carries(text, fields, 0)
             }
+            Some(ty) if is_date(self.context.types, ty) => match dates::plain(text) {
+                Some(date) => date.into_iter().try_for_each(|part| self.push_word(part)),
+                None => refuse(format_args!(
+                    "{} {}",
+                    cited(text),
+                    Unreadable::NotDate.problem()
+                )),
+            },
             _ => self.wrong(text),
         }
     }

@@ -8,6 +8,7 @@ use crate::json::members::{Member, Members, Raw, listed, minified};
 use crate::json::rules::{Column, Rules};
 use crate::json::write::is_decimal;
 use crate::numbers;
+use crate::spelling::dates::is_date;
 use crate::spelling::{self, Unreadable, cited};
 use pasc_vm::types::Type;
 use serde::Deserializer;
@@ -106,7 +107,13 @@ impl Typed<'_> {
             Type::Text => return self.string(text),
             Type::Bytes | Type::Address if raw.is_text() || !has_parts => return self.string(text),
             Type::Record { .. } if !is_decimal(self.context.types, ty) => {
-                return self.open_object(rules, text);
+                if has_parts || !is_date(self.context.types, ty) {
+                    return self.open_object(rules, text);
+                }
+                let date = column
+                    .date(text)
+                    .or_else(|why| refuse(rules.explain(text, why)))?;
+                return date.into_iter().try_for_each(|part| self.push_word(part));
             }
             _ if has_parts => return self.nested(text),
             Type::Enum { .. } => return self.string(text),
