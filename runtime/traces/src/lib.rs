@@ -31,6 +31,7 @@ mod record;
 pub mod spelling;
 mod stream;
 mod summed;
+mod tally;
 pub mod text;
 mod time;
 mod unusable;
@@ -39,7 +40,7 @@ mod window;
 pub use objects::Objects;
 pub use parser::Form;
 #[doc(hidden)]
-pub use parser::{Files, Parser, Remarks, Step};
+pub use parser::{Files, FinishedFile, Parser, Remarks, Step};
 pub use reader::Reader;
 pub use record::{MAX_TIME, Record, Whose};
 pub use summed::Output;

@@ -1,6 +1,7 @@
 //! The first stage of reading: unpacks gzip, and converts an encoding that an option names.
 
 use crate::frames;
+use crate::tally::{SharedTally, Tallied};
 use encoding_rs::{Decoder, DecoderResult, Encoding};
 use flate2::read::MultiGzDecoder;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
@@ -45,6 +46,23 @@ pub struct Stream {
 impl Stream {
     /// Reads just enough to recognise the kind of file.
     pub fn new(source: Box<dyn Read>, encoding: Option<&'static Encoding>) -> io::Result<Stream> {
+        Stream::unpacked(source)?.converted(encoding)
+    }
+
+    /// Like [`Stream::new`], and keeps a tally of the bytes.
+    pub(crate) fn tallied(
+        source: Box<dyn Read>,
+        encoding: Option<&'static Encoding>,
+        tally: SharedTally,
+    ) -> io::Result<Stream> {
+        let mut stream = Stream::unpacked(source)?;
+        debug_assert!(stream.input.buffer().is_empty(), "bytes would be lost");
+        let source = stream.input.into_inner();
+        stream.input = BufReader::with_capacity(BUFFER_BYTES, Box::new(Tallied { source, tally }));
+        stream.converted(encoding)
+    }
+
+    fn unpacked(source: Box<dyn Read>) -> io::Result<Stream> {
         let mut stream = Stream::plain(source, false)?;
         if stream.first == GZIP {
             // With a small buffer, the decoder could wait for input while it still holds output.
@@ -58,15 +76,19 @@ impl Stream {
                 format!("it is {what}"),
             ));
         }
-        let Some(encoding) = encoding.filter(|_| stream.first != frames::FAMILY) else {
-            return Ok(stream);
+        Ok(stream)
+    }
+
+    fn converted(self, encoding: Option<&'static Encoding>) -> io::Result<Stream> {
+        let Some(encoding) = encoding.filter(|_| self.first != frames::FAMILY) else {
+            return Ok(self);
         };
         let converted = Converted {
-            input: stream.input,
+            input: self.input,
             decoder: Some(encoding.new_decoder()),
             decoded: Cursor::default(),
         };
-        Stream::plain(Box::new(converted), stream.is_unpacked)
+        Stream::plain(Box::new(converted), self.is_unpacked)
     }
 
     /// Reads no more than it takes to tell the kind of file, because a pipe may pause after any byte.

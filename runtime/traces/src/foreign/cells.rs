@@ -193,6 +193,26 @@ impl Cells {
         self.iter().all(|cell| cell.trim().is_empty()) && !is_record()
     }
 
+    /// A bit for each of the first 64 columns, which is set if the row has no value there.
+    #[inline]
+    pub(super) fn empty_columns(&self) -> u64 {
+        let mut bits = u64::MAX;
+        for cell in self.cells.iter().rev() {
+            bits = bits << 1 | u64::from(cell.start == cell.end);
+        }
+        bits
+    }
+
+    /// The last cell, if all others are empty.
+    #[inline]
+    pub(super) fn lone_last(&self) -> Option<&str> {
+        let (last, others) = self.cells.split_last()?;
+        others
+            .iter()
+            .all(Range::is_empty)
+            .then(|| &self.text[last.clone()])
+    }
+
     /// The number of cells up to the last one that is not empty.
     pub(super) fn used(&self) -> usize {
         self.iter()

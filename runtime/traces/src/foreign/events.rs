@@ -2,7 +2,9 @@
 //!
 //! One pass over a record finds its end and its members. [`Objects`] knows the punctuation between records.
 
-use super::{Found, Members};
+use super::malformed::Malformed;
+use super::{Checks, Found, Member, Members};
+use crate::checksums::{self, is_closing};
 use crate::objects::{Fault, Nesting, Next, Objects};
 use crate::spelling::{cited, names};
 use crate::unusable::Problem;
@@ -16,10 +18,12 @@ pub(super) struct Events {
     /// The keys that lead to the array of records. It is empty if the records are at the top.
     path: Vec<String>,
     is_inside: bool,
+    pub(super) checks: Checks,
+    pub(super) malformed: Option<Malformed>,
 }
 
 impl Events {
-    pub(super) fn new(name: &str, window: Window, path: Option<&str>) -> Events {
+    pub(super) fn new(name: &str, window: Window, path: Option<&str>, checks: Checks) -> Events {
         Events {
             objects: Objects::with_window(name, window),
             path: path
@@ -28,17 +32,17 @@ impl Events {
                 .map(str::to_owned)
                 .collect(),
             is_inside: false,
+            checks,
+            malformed: None,
         }
     }
 
     pub(super) fn read<T>(
         &mut self,
         input: &mut impl BufRead,
-        take: impl FnOnce(Found) -> T,
+        take: impl FnMut(Found) -> T,
     ) -> Result<Option<T>, Problem> {
-        let record = self
-            .seek(input)
-            .and_then(|is_found| is_found.then(|| self.record(input, take)).transpose());
+        let record = self.next(input, take);
         record.map_err(|fault| match fault {
             Fault::Read(error) if error.kind() == ErrorKind::FileTooLarge && self.path.is_empty() => {
                 let text = format!("{error}; if the records are in an array inside this one, name that with `--records`");
@@ -48,10 +52,23 @@ impl Events {
         })
     }
 
+    fn next<T>(
+        &mut self,
+        input: &mut impl BufRead,
+        mut take: impl FnMut(Found) -> T,
+    ) -> Result<Option<T>, Fault> {
+        while self.seek(input)? {
+            if let Some(taken) = self.record(input, &mut take)? {
+                return Ok(Some(taken));
+            }
+        }
+        Ok(None)
+    }
+
     /// Moves to the next record. Returns false at the end.
     fn seek(&mut self, input: &mut impl BufRead) -> Result<bool, Fault> {
         loop {
-            if !self.path.is_empty() && !self.is_inside {
+            while !self.path.is_empty() && !self.is_inside {
                 if self.objects.skip_space(input)?.is_none() {
                     return Ok(false);
                 }
@@ -66,11 +83,13 @@ impl Events {
         }
     }
 
+    /// `None` for the closing line of `--checksums`.
     fn record<T>(
         &mut self,
         input: &mut impl BufRead,
         take: impl FnOnce(Found) -> T,
-    ) -> Result<T, Fault> {
+    ) -> Result<Option<T>, Fault> {
+        let line = self.objects.line();
         let mut pending = Pending::default();
         let error = loop {
             let window = &mut self.objects.window;
@@ -79,10 +98,20 @@ impl Events {
             let error = match values.next() {
                 Some(Ok(Members(members))) => {
                     let length = values.byte_offset();
-                    let taken = take(Found {
+                    let found = Found {
                         members: &members,
                         text: &text[..length],
-                    });
+                        line,
+                    };
+                    let taken = match members.last() {
+                        Some(last)
+                            if last.name == checksums::NAME && self.checks != Checks::Declared =>
+                        {
+                            self.checks = Checks::Seen;
+                            without_check(&found, last, take)
+                        }
+                        _ => Some(take(found)),
+                    };
                     self.objects.skip_value(length);
                     return Ok(taken);
                 }
@@ -128,11 +157,16 @@ impl Events {
                 format!("{} at column {}", syntax(&error), indent + error.column())
             }
         };
+        self.malformed = Some(Malformed {
+            line: self.objects.line(),
+            text: bytes.to_vec(),
+            reason: text.clone(),
+        });
         self.objects.window.skip(length);
         Ok(Fault::Malformed(line, text))
     }
 
-    /// Goes from the start of an outer object into its array of records.
+    /// Goes from the start of an outer object into its array of records, or past the closing line of `--checksums`.
     fn enter(&mut self, input: &mut impl BufRead) -> io::Result<()> {
         for wanted in self.path.clone() {
             self.expect(input, b'{')?;
@@ -145,11 +179,16 @@ impl Events {
             if self.takes(input, b'}')? {
                 return Err(missing());
             }
-            while !names::alike(&self.key(input)?, &wanted) {
+            let mut key = self.key(input)?;
+            if key == checksums::NAME && is_closing(&self.value::<String>(input)?) {
+                return self.expect(input, b'}');
+            }
+            while !names::alike(&key, &wanted) {
                 self.value::<IgnoredAny>(input)?;
                 if !self.takes(input, b',')? {
                     return Err(missing());
                 }
+                key = self.key(input)?;
             }
         }
         self.expect(input, b'[')?;
@@ -177,7 +216,10 @@ impl Events {
     }
 
     fn key(&mut self, input: &mut impl BufRead) -> io::Result<String> {
-        let key = self.value(input)?;
+        let key: String = self.value(input)?;
+        if key == checksums::NAME {
+            self.checks = Checks::Seen;
+        }
         self.expect(input, b':').map(|()| key)
     }
 
@@ -219,6 +261,21 @@ impl Events {
             char::from(byte)
         )))
     }
+}
+
+/// Passes on a record without its last member. Returns `None` for the closing line.
+fn without_check<T>(found: &Found, check: &Member, take: impl FnOnce(Found) -> T) -> Option<T> {
+    let members = &found.members[..found.members.len() - 1];
+    if members.is_empty() && check.value.text().is_ok_and(|text| is_closing(&text)) {
+        return None;
+    }
+    let end = memchr::memrchr(b',', found.text).unwrap_or("{".len());
+    let text = &[&found.text[..end], b"}"].concat();
+    Some(take(Found {
+        members,
+        text,
+        line: found.line,
+    }))
 }
 
 fn syntax(error: &serde_json::Error) -> String {

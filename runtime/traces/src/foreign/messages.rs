@@ -1,13 +1,16 @@
 //! Turns records into inputs: finds the message, time and sender of each, and builds its frame.
 
-use super::{Member, Options, Raw, Wanted};
+use super::malformed::{Malformed, MalformedAs};
+use super::{Found, Member, Options, Raw, Wanted};
 use crate::json::members::{follow, listed};
+use crate::json::provenance::Fact;
 use crate::json::rules::{Column, Rules};
 use crate::json::typed::{Context, Origin, Typed, missing};
 use crate::line::record_name;
 use crate::near::did_you_mean;
 use crate::record::{Record, Whose};
 use crate::spelling::{cited, names};
+use crate::unusable::Unusable;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Header, MAX_ADDRESS_BYTES};
 use pasc_vm::program::marks::Marks;
@@ -27,13 +30,20 @@ pub(crate) struct Messages<'p> {
     fixed: Option<TypeId>,
     /// The messages that a record may name.
     public: Vec<(&'p str, TypeId)>,
+    malformed_as: Option<MalformedAs>,
+    /// Whether a field takes `@line` or the like, and whether one takes `@text`.
+    takes_facts: bool,
+    takes_text: bool,
     clock: Column,
+    last_time: u64,
     first_ordinal: u64,
     count: u64,
     body: Vec<u8>,
     /// The records whose type has no message.
     pub(crate) unknown: u64,
     unknown_types: BTreeMap<String, u64>,
+    /// The last of these types, in backticks.
+    pub(crate) last_unknown: String,
 }
 
 fn messages(program: &Program) -> Vec<(&str, TypeId)> {
@@ -75,7 +85,7 @@ impl<'p> Messages<'p> {
         whose: Whose<'p>,
         options: &Options,
         rules: &Rules,
-    ) -> Result<Messages<'p>, String> {
+    ) -> Result<Messages<'p>, Unusable> {
         let internal = Marks::of(whose.program).internal;
         let mut public = messages(whose.program);
         public.retain(|(name, _)| !internal.contains(*name));
@@ -85,6 +95,11 @@ impl<'p> Messages<'p> {
                 .iter()
                 .any(|field| names::alike(field, name))
         };
+        let mut facts = options
+            .fields
+            .columns
+            .iter()
+            .filter_map(|(_, source)| Fact::of_column(source));
         Ok(Messages {
             whose,
             options: options.clone(),
@@ -92,7 +107,17 @@ impl<'p> Messages<'p> {
                 .message
                 .as_ref()
                 .map(|name| find_message(whose.program, name))
-                .transpose()?,
+                .transpose()
+                .map_err(|why| Unusable::file("`--as`", why))?,
+            malformed_as: options
+                .malformed_as
+                .as_ref()
+                .map(|name| MalformedAs::new(whose.program, name, rules))
+                .transpose()
+                .map_err(|why| Unusable::file("`--malformed-as`", why))?,
+            takes_facts: facts.clone().next().is_some(),
+            takes_text: facts.any(|fact| fact == Fact::Text),
+            last_time: 0,
             public,
             clock: rules.column("", is_time),
             first_ordinal: crate::jsonl::first_ordinal(whose.program),
@@ -100,6 +125,7 @@ impl<'p> Messages<'p> {
             body: Vec::new(),
             unknown: 0,
             unknown_types: BTreeMap::new(),
+            last_unknown: String::new(),
         })
     }
 
@@ -116,6 +142,7 @@ impl<'p> Messages<'p> {
             .zip(&rules.table(types, record).columns)
             .enumerate();
         fields
+            .filter(|(_, (_, column))| matches!(column.fact, None | Some(Fact::Reason)))
             .map(|(index, (field, column))| {
                 (&*field.name, column, context.is_required(record, index))
             })
@@ -124,17 +151,7 @@ impl<'p> Messages<'p> {
 
     /// The names by which the header of a table can be recognised.
     pub(crate) fn wanted(&self, rules: &Rules) -> Vec<Wanted> {
-        let options = &self.options;
-        let envelope = [
-            &options.type_field,
-            &options.sender_field,
-            &options.body_field,
-        ]
-        .into_iter()
-        .flatten();
-        let envelope = envelope
-            .chain(&options.time_fields)
-            .map(|name| (&**name, true));
+        let envelope = self.options.envelope().map(|name| (name, true));
         let fields = self
             .columns(rules)
             .into_iter()
@@ -155,13 +172,8 @@ impl<'p> Messages<'p> {
         wanted
     }
 
-    /// Starts a file. Fails if its `header` lacks a required field, and returns the other fields that it lacks.
-    pub(crate) fn start_file(
-        &self,
-        rules: &Rules,
-        header: &[String],
-    ) -> Result<Vec<&'p str>, String> {
-        let mut absent = Vec::new();
+    /// Starts a file. Fails if its `header` lacks a required field.
+    pub(crate) fn start_file(&self, rules: &Rules, header: &[String]) -> Result<(), String> {
         self.clock.start_file();
         let value = Raw::Cell {
             text: "",
@@ -179,22 +191,20 @@ impl<'p> Messages<'p> {
             let is_absent = paths
                 .iter()
                 .all(|path| matches!(follow(&members, path, names::alike), Ok(None)));
-            if is_absent && !header.is_empty() {
-                if is_required {
-                    return Err(missing(rules, field, column, &members));
-                }
-                absent.push(field);
+            if is_absent && is_required && !header.is_empty() {
+                return Err(missing(rules, field, column, &members));
             }
         }
-        Ok(absent)
+        Ok(())
     }
 
     /// The input for a record; `None` if the program has no message for its type.
-    pub(crate) fn input(
-        &mut self,
-        rules: &Rules,
-        members: &[Member],
-    ) -> Result<Option<Record>, String> {
+    pub(crate) fn input(&mut self, rules: &Rules, found: &Found) -> Result<Option<Record>, String> {
+        let members = found.members;
+        if self.takes_facts {
+            let text = if self.takes_text { found.text } else { &[] };
+            rules.provenance.borrow_mut().start_record(found.line, text);
+        }
         let program = self.whose.program;
         let Some(message) = self.message(members)? else {
             return Ok(None);
@@ -218,9 +228,25 @@ impl<'p> Messages<'p> {
             None => typed.open_record(rules, members),
         };
         outcome.map_err(|mismatch| format!("{}{mismatch}", program.types.name(message)))?;
+        self.record(message, time, &sender).map(Some)
+    }
+
+    /// The input for a malformed record, if an option names a message for it. It has the time of the input before it, or 0.
+    pub(crate) fn malformed_input(&mut self, rules: &Rules, record: Malformed) -> Option<Record> {
+        let malformed_as = self.malformed_as.as_mut()?;
+        let message = malformed_as.message;
+        let file = &rules.provenance.borrow().file;
+        self.body.clear();
+        malformed_as.push_body(self.whose.program, file, record, &mut self.body)?;
+        self.record(message, self.last_time, SENDER).ok()
+    }
+
+    /// Wraps the present body.
+    #[inline]
+    fn record(&mut self, message: TypeId, time: u64, sender: &str) -> Result<Record, String> {
         // One count for all senders keeps the memory bounded.
         let header = Header {
-            fingerprint: program.types.fingerprint(message),
+            fingerprint: self.whose.program.types.fingerprint(message),
             incarnation: 0,
             number: self.count + 1,
             sender: sender.as_bytes(),
@@ -232,7 +258,8 @@ impl<'p> Messages<'p> {
             frame::build(&header, &self.body)?,
         );
         self.count += 1;
-        Ok(Some(record))
+        self.last_time = time;
+        Ok(record)
     }
 
     /// Names the types that have no message.
@@ -261,6 +288,7 @@ impl<'p> Messages<'p> {
         if message.is_none() {
             self.unknown += 1;
             let name = cited(&name);
+            self.last_unknown.clone_from(&name);
             if self.unknown_types.len() < MAX_UNKNOWN_TYPES
                 || self.unknown_types.contains_key(&name)
             {

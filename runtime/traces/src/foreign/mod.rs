@@ -4,10 +4,14 @@
 //! by side. No stage waits for a byte after the record that it returns. `docs/reference/files.md` has the rules.
 
 mod cells;
+mod charset;
 mod events;
+mod footer;
 mod header;
+pub(crate) mod malformed;
 pub(crate) mod messages;
 mod table;
+mod totals;
 mod write;
 
 pub use crate::json::members::{Member, Members, Raw, minified};
@@ -18,10 +22,14 @@ pub use header::{Layout, Wanted};
 pub use messages::{find_message, named};
 pub use write::{CsvWriter, Looks};
 
+use crate::checksums;
+use crate::doubt::Doubt;
+use crate::spelling::names;
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
 use crate::window::Window;
 use events::Events;
+use malformed::Malformed;
 use std::io::{self, BufRead};
 use table::Table;
 
@@ -35,6 +43,8 @@ pub struct Options {
     pub message: Option<String>,
     /// The field that names each record's message.
     pub type_field: Option<String>,
+    /// The message that every malformed record becomes.
+    pub malformed_as: Option<String>,
     /// The fields that together give the time, such as a date and a time of day.
     pub time_fields: Vec<String>,
     pub sender_field: Option<String>,
@@ -66,13 +76,34 @@ impl Options {
     pub fn is_foreign(&self) -> bool {
         self.message.is_some() || self.type_field.is_some()
     }
+
+    /// The columns that give the type, sender, body and time.
+    pub(crate) fn envelope(&self) -> impl Iterator<Item = &str> {
+        let single = [&self.type_field, &self.sender_field, &self.body_field];
+        single
+            .into_iter()
+            .flatten()
+            .chain(&self.time_fields)
+            .map(String::as_str)
+    }
 }
 
 /// One record of a file.
 pub struct Found<'r, 't> {
     pub members: &'r [Member<'t>],
-    /// The whole record, as it is written.
+    /// The whole record, as it is written, but without a check.
     pub text: &'t [u8],
+    /// The line on which it starts.
+    pub line: u64,
+}
+
+/// Whether a file has the checks of `--checksums`, which are no part of its records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Checks {
+    Unseen,
+    Seen,
+    /// The program declares a field of that name, so they are ordinary data.
+    Declared,
 }
 
 /// Finds the records of one file, which is a table or JSON.
@@ -113,21 +144,65 @@ impl Records {
             let length = window.line_length(input).map_err(unreadable)?;
             window.skip_line(length);
         }
+        let is_check = |wanted: &Wanted| names::alike(&wanted.name, checksums::NAME);
+        let checks = if wanted.unwrap_or_default().iter().any(is_check) {
+            Checks::Declared
+        } else {
+            Checks::Unseen
+        };
         let format = if options.table.delimiter.is_none()
             && is_json(name, &mut window, input).map_err(unreadable)?
         {
-            Format::Events(Events::new(name, window, options.records.as_deref()).into())
+            Format::Events(Events::new(name, window, options.records.as_deref(), checks).into())
         } else {
-            Format::Table(Table::open(name, window, input, options, wanted)?.into())
+            Format::Table(Table::open(name, window, input, options, wanted, checks)?.into())
         };
         Ok(Records { stream, format })
     }
 
     /// Gives the next record to `take`; `None` at the end.
-    pub fn read<T>(&mut self, take: impl FnOnce(Found) -> T) -> Result<Option<T>, Problem> {
+    pub fn read<T>(&mut self, take: impl FnMut(Found) -> T) -> Result<Option<T>, Problem> {
         match &mut self.format {
             Format::Table(table) => table.read(&mut self.stream.input, take),
             Format::Events(events) => events.read(&mut self.stream.input, take),
+        }
+    }
+
+    /// The record that the last read has refused. `None` if the problem is between records, as in an array that is cut off.
+    pub(crate) fn take_malformed(&mut self) -> Option<Malformed> {
+        match &mut self.format {
+            Format::Table(table) => table.malformed.take(),
+            Format::Events(events) => events.malformed.take(),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn has_checks(&self) -> bool {
+        match &self.format {
+            Format::Table(table) => matches!(table.checks, Checks::Seen),
+            Format::Events(events) => matches!(events.checks, Checks::Seen),
+        }
+    }
+
+    /// Notes that the last record has become an input. One of its numbers is the sum of `summed_terms` earlier ones, unless that is 0.
+    #[inline]
+    pub(crate) fn accept(&mut self, summed_terms: u64) {
+        if let Format::Table(table) = &mut self.format {
+            table.accept(summed_terms);
+        }
+    }
+
+    pub(crate) fn doubt_at_start(&self) -> Option<Doubt> {
+        match &self.format {
+            Format::Table(table) => table.doubt_at_start(),
+            Format::Events(_) => None,
+        }
+    }
+
+    pub(crate) fn doubts_at_end(&self) -> Vec<Doubt> {
+        match &self.format {
+            Format::Table(table) => table.doubts_at_end(),
+            Format::Events(_) => Vec::new(),
         }
     }
 
@@ -147,7 +222,7 @@ impl Records {
     /// The layout of a table, and the names of its columns.
     pub fn table(&self) -> Option<(Layout, &[String])> {
         match &self.format {
-            Format::Table(table) => Some((table.layout, &table.names)),
+            Format::Table(table) => Some((table.layout, table.own_names())),
             Format::Events(_) => None,
         }
     }
@@ -155,7 +230,7 @@ impl Records {
     /// The header of a table, as it is written.
     pub fn header(&self) -> Option<&str> {
         match &self.format {
-            Format::Table(table) => table.header.as_deref(),
+            Format::Table(table) => Some(table.without_check(table.header.as_deref()?)),
             Format::Events(_) => None,
         }
     }
@@ -190,4 +265,8 @@ fn is_json(name: &str, window: &mut Window, input: &mut impl BufRead) -> io::Res
         }
     }
     Ok(true)
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

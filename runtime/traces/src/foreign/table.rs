@@ -1,27 +1,20 @@
 //! The records of a CSV or TSV file: its rows, under the names of its header.
 
 use super::cells::{Cells, Flaw};
+use super::charset::Charset;
+use super::footer::Footer;
 use super::header::{self, Layout, Wanted};
-use super::{Found, Member, Options, Raw};
-use crate::spelling::{cited, names};
+use super::malformed::Malformed;
+use super::totals::Totals;
+use super::{Checks, Found, Member, Options, Raw, counted};
+use crate::checksums::{self, is_closing};
+use crate::doubt::{Cause, Doubt};
+use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
 use crate::window::Window;
 use smallvec::SmallVec;
-use std::borrow::Cow;
 use std::io::BufRead;
-
-/// The labels of a row that sums up the others, without case and punctuation.
-const TOTALS: [&str; 8] = [
-    "total",
-    "totals",
-    "grandtotal",
-    "sum",
-    "summe",
-    "gesamt",
-    "totaal",
-    "totale",
-];
 
 /// The start of the name of a column that has none.
 pub(super) const NUMBERED: &str = "column_";
@@ -34,7 +27,7 @@ pub(super) struct Table {
     charset: Charset,
     cells: Cells,
     pub(super) layout: Layout,
-    pub(super) names: Vec<String>,
+    names: Vec<String>,
     /// The header as it is written. Joined files repeat it.
     pub(super) header: Option<String>,
     /// The columns up to the last one that has a name.
@@ -42,61 +35,20 @@ pub(super) struct Table {
     /// The cells of each row. The first row decides whether rows end with a delimiter.
     width: Option<usize>,
     has_short_rows: bool,
-    footer: Option<String>,
+    footer: Option<Footer>,
     /// The line on which the last row starts.
     pub(super) line: u64,
-    /// The first cell of the last record that is not empty.
-    last_label: String,
+    totals: Totals,
+    /// If they are seen, they are in the last column.
+    pub(super) checks: Checks,
+    pub(super) malformed: Option<Malformed>,
     empty_rows: u64,
     repeated_headers: u64,
-    footer_lines: u64,
     pub(super) is_in_footer: bool,
-    /// The lines after the start of the footer that are as wide as a row.
-    rows_in_footer: u64,
     /// The rows with a line break inside quotes.
     joined_rows: u64,
     /// Whether neither the program nor an option confirms the header.
     is_header_assumed: bool,
-}
-
-/// The first line that is not ASCII decides between UTF-8 and Windows-1252, and later lines must agree.
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Charset {
-    Unknown,
-    Unicode,
-    Windows,
-}
-
-impl Charset {
-    fn decode<'l>(&mut self, line: &'l [u8]) -> Result<Cow<'l, str>, &'static str> {
-        match (*self, str::from_utf8(line)) {
-            (Charset::Unicode, Ok(text)) => Ok(text.into()),
-            (_, Ok(text)) if text.is_ascii() => Ok(text.into()),
-            (Charset::Windows, Ok(_)) => Err("this line is UTF-8, but earlier lines are not"),
-            (_, Ok(text)) => {
-                *self = Charset::Unicode;
-                Ok(text.into())
-            }
-            (Charset::Unicode, Err(_)) => Err("this line is not valid in the encoding of the file"),
-            (_, Err(_)) => {
-                // Western languages have few special letters in a row, and leave these five bytes unused.
-                let has_run = line
-                    .windows(4)
-                    .any(|run| run.iter().all(|byte| !byte.is_ascii()) && run[0] != run[1]);
-                if has_run
-                    || line
-                        .iter()
-                        .any(|byte| b"\x81\x8d\x8f\x90\x9d".contains(byte))
-                {
-                    return Err("this line is not UTF-8, and does not look like Windows-1252");
-                }
-                *self = Charset::Windows;
-                Ok(encoding_rs::WINDOWS_1252
-                    .decode_without_bom_handling(line)
-                    .0)
-            }
-        }
-    }
 }
 
 impl Table {
@@ -106,6 +58,7 @@ impl Table {
         input: &mut impl BufRead,
         options: &Options,
         wanted: Option<&[Wanted]>,
+        checks: Checks,
     ) -> Result<Table, Unusable> {
         let unreadable = |error| Unusable::read(name, &error);
         let mut layout =
@@ -151,12 +104,12 @@ impl Table {
             has_short_rows: options.table.has_short_rows,
             footer: None,
             line: 0,
-            last_label: String::new(),
+            totals: Totals::default(),
+            checks,
+            malformed: None,
             empty_rows: 0,
             repeated_headers: 0,
-            footer_lines: 0,
             is_in_footer: false,
-            rows_in_footer: 0,
             joined_rows: 0,
             is_header_assumed,
         };
@@ -173,8 +126,16 @@ impl Table {
             table.named_width = table.cells.used();
             table.header = Some(table.cells.row().to_owned());
             table.cells.trimmed = 0;
+            if checks == Checks::Unseen
+                && table
+                    .names
+                    .last()
+                    .is_some_and(|name| name == checksums::NAME)
+            {
+                table.checks = Checks::Seen;
+            }
         }
-        table.footer.clone_from(&options.table.footer);
+        table.footer = Footer::new(layout.delimiter, &options.table);
         Ok(table)
     }
 
@@ -187,11 +148,12 @@ impl Table {
             return Ok(None);
         }
         self.check_width()?;
-        let label = self.cells.iter().find(|cell| !cell.is_empty());
-        label.unwrap_or_default().clone_into(&mut self.last_label);
+        if let Some(footer) = &mut self.footer {
+            footer.note_row(&self.cells);
+        }
         let between_commas = self.layout.delimiter == Some(b',');
         let members = self
-            .names
+            .own_names()
             .iter()
             .zip(self.cells.iter().chain(std::iter::repeat("")))
             .map(|(name, text)| Member {
@@ -203,8 +165,55 @@ impl Table {
             });
         Ok(Some(take(Found {
             members: &SmallVec::<[Member; 16]>::from_iter(members),
-            text: self.cells.row().as_bytes(),
+            text: self.without_check(self.cells.row()).as_bytes(),
+            line: self.line,
         })))
+    }
+
+    /// The names of the columns, without that of the checks.
+    #[inline]
+    pub(super) fn own_names(&self) -> &[String] {
+        match (self.checks, &self.names[..]) {
+            (Checks::Seen, [names @ .., _]) | (_, names) => names,
+        }
+    }
+
+    #[inline]
+    pub(super) fn without_check<'r>(&self, row: &'r str) -> &'r str {
+        match (self.checks, self.layout.delimiter) {
+            (Checks::Seen, Some(delimiter)) => row
+                .rsplit_once(char::from(delimiter))
+                .map_or(row, |(cells, _)| cells),
+            _ => row,
+        }
+    }
+
+    #[inline]
+    pub(super) fn accept(&mut self, summed_terms: u64) {
+        self.totals.push(&self.cells, self.line, summed_terms);
+    }
+
+    pub(super) fn doubt_at_start(&self) -> Option<Doubt> {
+        let line = self.layout.skipped_table?;
+        let skipped = self.layout.skipped_lines;
+        let text = format!(
+            "{}:{line}: rows of a table start here, but were skipped as a title, because the header is in line {}; give each table its own file, or skip them with `--skip-lines {skipped}`",
+            self.name,
+            skipped + 1
+        );
+        Some(Doubt::new(Cause::SkippedTable, text))
+    }
+
+    pub(super) fn doubts_at_end(&self) -> Vec<Doubt> {
+        let footer = self
+            .footer
+            .as_ref()
+            .and_then(|footer| footer.doubt(&self.name));
+        self.totals
+            .doubt_at_end(&self.name)
+            .into_iter()
+            .chain(footer)
+            .collect()
     }
 
     fn check_width(&mut self) -> Result<(), Problem> {
@@ -234,13 +243,23 @@ impl Table {
                 self.layout.skipped_lines + 1
             );
         }
-        Err(Problem::Malformed(format!(
-            "{}:{}: expected {}, found {found} in {}; {advice}",
+        let reason = format!(
+            "expected {}, found {found}",
+            counted(expected as u64, "cell")
+        );
+        let row = self.cells.row();
+        let text = format!(
+            "{}:{}: {reason} in {}; {advice}",
             self.name,
             self.line,
-            counted(expected as u64, "cell"),
-            cited(self.cells.row())
-        )))
+            cited(row)
+        );
+        self.malformed = Some(Malformed {
+            line: self.line,
+            text: row.into(),
+            reason,
+        });
+        Err(Problem::Malformed(text))
     }
 
     /// Reads the next row that holds data. Returns false at the end.
@@ -270,15 +289,11 @@ impl Table {
             let line = self.charset.decode(&self.window.bytes()[..length]).map_err(|problem| {
                 Unusable::file(&place, format!("{problem}; name the encoding, as in `--encoding windows-1251` or `--encoding shift_jis`"))
             })?;
-            let starts_footer = |footer: &str| {
-                !self.cells.continues() && is_footer(&line, footer, self.layout.delimiter)
-            };
-            if self.footer_lines > 0 || self.footer.as_deref().is_some_and(starts_footer) {
-                let cells = line.split(self.layout.delimiter.map_or('\n', char::from));
-                let is_row = cells.clone().count() >= self.names.len()
-                    && 2 * cells.filter(|cell| !cell.is_empty()).count() > self.names.len();
-                self.rows_in_footer += u64::from(is_row && self.footer_lines > 0);
-                self.footer_lines += 1;
+            if let Some(footer) = &mut self.footer
+                && !self.cells.continues()
+                && footer.includes(&line)
+            {
+                footer.skip(&line, start, self.names.len(), self.header.as_deref());
                 self.is_in_footer = true;
                 self.window.skip_line(length);
                 return Ok(false);
@@ -291,6 +306,10 @@ impl Table {
                 continue;
             } else if self.cells.is_blank() {
                 self.empty_rows += 1;
+            } else if self.cells.lone_last().is_some_and(is_closing)
+                && self.checks != Checks::Declared
+            {
+                self.checks = Checks::Seen;
             } else if self.has_only_names() {
                 if !self
                     .cells
@@ -350,6 +369,7 @@ impl Table {
                 self.layout.skipped_lines + 1
             ));
         }
+        let footer_lines = self.footer.as_ref().map_or(0, |footer| footer.lines);
         let counts = [
             (
                 "read",
@@ -365,7 +385,7 @@ impl Table {
             ),
             ("skipped", self.empty_rows, "empty row", ""),
             ("skipped", self.repeated_headers, "repeated header", ""),
-            ("skipped", self.footer_lines, "line", " below the table"),
+            ("skipped", footer_lines, "line", " below the table"),
             (
                 "trimmed the spaces around",
                 self.cells.trimmed,
@@ -379,29 +399,14 @@ impl Table {
         let mut notes = Vec::from_iter(
             (!parts.is_empty()).then(|| format!("note: {}: {}", self.name, parts.join("; "))),
         );
-        if self.rows_in_footer > 0 {
-            let lines = counted(self.rows_in_footer, "further line");
-            notes.push(format!("warning: {}: `--footer` ended the table after line {}, and skipped {lines} that could be data; if so, give it a longer text", self.name, self.line));
-        }
-        if TOTALS.contains(&&*names::folded(&self.last_label)) {
-            let label = cited(&self.last_label);
-            notes.push(format!("warning: {}:{}: this row looks like a line of totals; to leave it out, add `--footer` with the text {label}", self.name, self.line));
+        if let Some(footer) = &self.footer {
+            notes.extend(footer.warning(&self.name, self.line));
         }
         notes
     }
 }
 
-/// A footer's text may come after empty cells, and in quotes.
-fn is_footer(line: &str, footer: &str, delimiter: Option<u8>) -> bool {
-    let text = line.trim_start_matches([' ', '"', delimiter.map_or(' ', char::from)]);
-    line.starts_with(footer) || text.starts_with(footer)
-}
-
 /// The name of a column that has none.
 fn numbered(index: usize) -> String {
     format!("{NUMBERED}{}", index + 1)
-}
-
-fn counted(count: u64, noun: &str) -> String {
-    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
 }

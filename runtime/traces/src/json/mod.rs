@@ -24,6 +24,7 @@ mod body;
 pub(crate) mod members;
 pub(crate) mod parse;
 pub(crate) mod places;
+pub(crate) mod provenance;
 pub(crate) mod read;
 pub(crate) mod rules;
 pub(crate) mod typed;

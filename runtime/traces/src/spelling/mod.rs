@@ -184,3 +184,19 @@ pub fn cited(text: &str) -> String {
     shown.extend(text.chars().nth(MAX_CHARS).map(|_| '…'));
     shown + "`"
 }
+
+/// The start of a text from a file, as the value of an option in a shell.
+pub(crate) fn as_argument(text: &str) -> String {
+    const MAX_CHARS: usize = 100;
+    let printable = text
+        .chars()
+        .take_while(|char| *char == '\t' || !char.is_control());
+    let start = String::from_iter(printable.take(MAX_CHARS));
+    if start
+        .chars()
+        .all(|char| char.is_alphanumeric() || "_-.,:=".contains(char))
+    {
+        return start;
+    }
+    format!("'{}'", start.replace('\'', r"'\''"))
+}

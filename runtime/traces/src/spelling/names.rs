@@ -16,6 +16,18 @@ pub fn alike(left: &str, right: &str) -> bool {
     essence(left).eq(essence(right)) && (essence(left).next().is_some() || left == right)
 }
 
+/// Whether two names are at most one slip apart. Names such as `line1` and `line2`, or `date` and `data`, differ on purpose.
+pub(crate) fn is_misspelling(left: &str, right: &str) -> bool {
+    const MIN_CHARS: usize = 5;
+    let [left, right] = [left, right].map(folded);
+    left == right
+        || left.chars().count().max(right.chars().count()) >= MIN_CHARS
+            && left
+                .matches(char::is_numeric)
+                .eq(right.matches(char::is_numeric))
+            && strsim::osa_distance(&left, &right) == 1
+}
+
 /// The index of the name that stands for `wanted`. The error has the indexes of two names that fit equally well.
 pub(crate) fn find<'n>(
     wanted: &str,

@@ -52,6 +52,9 @@ pub struct FileArgs {
     /// Instead of `--as`: take each record's message from this field
     #[arg(long, value_name = "COLUMN", conflicts_with = "message", help_heading = FILES)]
     pub(crate) type_field: Option<String>,
+    /// Pass each malformed record to this message, whose fields take `@file`, `@line`, `@text` or `@reason`
+    #[arg(long, value_name = "MESSAGE", help_heading = FILES)]
+    malformed_as: Option<String>,
     /// Take `now` from this field; repeat the option for a date and a time of day in two columns
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     pub(crate) time_field: Vec<String>,
@@ -61,7 +64,7 @@ pub struct FileArgs {
     /// Take the message's fields from this object inside each record
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     body_field: Option<String>,
-    /// Fill a field from this column: a name, a number from 1, or a path such as `data.object.id`
+    /// Fill a field from this column: a name, a number from 1, a path such as `data.object.id`, or `@file`, `@line` or `@text`
     #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES)]
     pub(crate) column: Vec<String>,
     /// Read the records from this array inside a JSON object, such as `data.items`
@@ -163,6 +166,7 @@ impl FileArgs {
         let valued = [
             ("--as", self.message.as_slice()),
             ("--type-field", self.type_field.as_slice()),
+            ("--malformed-as", self.malformed_as.as_slice()),
             ("--time-field", &self.time_field),
             ("--sender-field", self.sender_field.as_slice()),
             ("--body-field", self.body_field.as_slice()),
@@ -290,6 +294,7 @@ impl FileArgs {
         Ok(Options {
             message: self.message.clone(),
             type_field: self.type_field.clone(),
+            malformed_as: self.malformed_as.clone(),
             time_fields: self.time_field.clone(),
             sender_field: self.sender_field.clone(),
             body_field: self.body_field.clone(),

@@ -5,6 +5,7 @@
 
 use super::{Mismatch, Outcome, Typed, refuse};
 use crate::json::members::{Member, Members, Raw, listed, minified};
+use crate::json::provenance::Fact;
 use crate::json::rules::{Column, Rules};
 use crate::json::write::is_decimal;
 use crate::numbers;
@@ -37,14 +38,20 @@ impl Typed<'_> {
         })?;
         for (index, field) in types.fields(self.ty).iter().enumerate() {
             let column = &table.columns[index];
+            let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", field.name));
             let Some(raw) = values[index] else {
+                if let Some(fact) = column.fact
+                    && !column.is_in_file.get()
+                    && self.part(field.ty).fact(rules, fact).map_err(within)?
+                {
+                    continue;
+                }
                 if self.context.is_required(self.ty, index) {
                     return refuse(missing(rules, &field.name, column, members));
                 }
                 self.context.push_default(self.ty, index, self.out)?;
                 continue;
             };
-            let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", field.name));
             let mut part = self.part(field.ty);
             part.open = Some(Open { rules, column });
             if part.filled(Open { rules, column }, raw).map_err(within)? {
@@ -57,6 +64,23 @@ impl Typed<'_> {
             self.context.push_default(self.ty, index, self.out)?;
         }
         Ok(())
+    }
+
+    /// Reads `@line` or the like. Returns false if the reader does not know it.
+    fn fact(self, rules: &Rules, fact: Fact) -> Outcome<bool> {
+        let provenance = rules.provenance.borrow();
+        let Some(text) = provenance.get(fact) else {
+            return Ok(false);
+        };
+        // Settings such as `--null 99` are about the file's own values.
+        let column = &Column::default();
+        self.filled(
+            Open { rules, column },
+            Raw::Cell {
+                text,
+                between_commas: true,
+            },
+        )
     }
 
     /// Reads an element of a collection.
@@ -102,6 +126,7 @@ impl Typed<'_> {
     ) -> Outcome {
         let has_parts = text.starts_with(['{', '[']);
         let number = || column.number(raw, text, ty);
+        let add_up = |int: &i64| rules.add_up(column, *int as f64);
         let word = match ty {
             Type::Text if has_parts && !raw.is_text() => return self.string(&minified(text)),
             Type::Text => return self.string(text),
@@ -123,11 +148,17 @@ impl Typed<'_> {
                 self.out.push(u8::from(value));
                 return Ok(());
             }
-            Type::Int if let Some(int) = numbers::int(text) => Ok(int),
-            Type::Int => number().and_then(|number| number.int()),
-            Type::Duration => column.micros(raw, text),
+            Type::Int if let Some(int) = numbers::int(text) => {
+                add_up(&int);
+                Ok(int)
+            }
+            Type::Int => number().and_then(|number| number.int()).inspect(add_up),
+            Type::Duration => column.micros(raw, text).inspect(add_up),
             Type::Float => match number() {
-                Ok(number) => number.float().map(f64::to_bits),
+                Ok(number) => number
+                    .float()
+                    .inspect(|float| rules.add_up(column, *float))
+                    .map(f64::to_bits),
                 Err(Unreadable::NotNumber) if let Some(infinite) = numbers::float(text) => {
                     Ok(infinite.to_bits())
                 }
@@ -138,6 +169,7 @@ impl Typed<'_> {
                 number()
                     .and_then(|number| number.decimal())
                     .map(|[whole, fraction]| {
+                        rules.add_up(column, whole as f64 + fraction as f64 * 1e-18);
                         self.out.extend(whole.to_le_bytes());
                         fraction
                     })

@@ -3,16 +3,23 @@
 //! Each line ends with a *check* such as `17:9a0364b9`: the number of the line, and the CRC-32 of all bytes of the output before these
 //! eight digits. The closing line has only a check, with the exit code in its middle: `18:exit-0:5c1e77d2`.
 
+mod follower;
+mod verifier;
+
+pub(crate) use follower::Follower;
+pub use verifier::Verifier;
+pub(crate) use verifier::is_closing;
+
 use crate::{json, numbers};
 use crc32fast::Hasher;
 
 /// The name of the last key or column.
 pub const NAME: &str = "pasc_check";
-pub const JSON_KEY: &[u8] = b"\"pasc_check\": \"";
-pub const EXIT: &str = "exit-";
+const JSON_KEY: &[u8] = b"\"pasc_check\": \"";
+const EXIT: &str = "exit-";
 
 /// What follows the digits of a check.
-pub fn line_end(is_csv: bool) -> &'static [u8] {
+fn line_end(is_csv: bool) -> &'static [u8] {
     if is_csv { b"\n" } else { b"\"}\n" }
 }
 
@@ -21,7 +28,7 @@ pub fn line_breaks(bytes: &[u8]) -> i64 {
 }
 
 /// The digits of a check, after the earlier lines and the first bytes of its own.
-pub fn digits(earlier: &Hasher, own: &[u8]) -> String {
+fn digits(earlier: &Hasher, own: &[u8]) -> String {
     let mut crc = earlier.clone();
     crc.update(own);
     json::hex(&crc.finalize().to_be_bytes())

@@ -3,6 +3,13 @@
 //! A file is a trace, as JSON ([`jsonl`], in any layout of [`Objects`]) or binary ([`frames`]); the first bytes tell which. If the
 //! options say so, it instead holds [another system's records](crate::foreign). The [`Record`]s come in the order of the files.
 
+mod doubts;
+mod finished;
+mod foreign;
+
+pub use finished::FinishedFile;
+
+use crate::doubt::Doubt;
 use crate::foreign::messages::Messages;
 use crate::foreign::{Options, Records};
 use crate::frames::{self, Frames};
@@ -12,8 +19,10 @@ use crate::jsonl;
 use crate::objects::Objects;
 use crate::record::{Record, Whose};
 use crate::stream::Stream;
+use crate::tally::{SharedTally, Tally};
 use crate::unusable::{Problem, Unusable, shown};
 use crate::window::Window;
+use finished::Finished;
 use pasc_vm::frame::Frame;
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
@@ -47,6 +56,10 @@ pub struct Files {
     pub options: Options,
     /// Each file is opened when its turn comes.
     pub open: Opener,
+    /// `@file` is the path without this prefix, so that results do not depend on the working directory.
+    pub folder: PathBuf,
+    /// Whether even a single file is hashed, for [`Parser::finished_files`].
+    pub takes_digests: bool,
 }
 
 impl Files {
@@ -55,6 +68,8 @@ impl Files {
             paths: paths.into_iter().collect(),
             options,
             open: Rc::new(intake::open),
+            folder: PathBuf::new(),
+            takes_digests: false,
         }
     }
 }
@@ -63,7 +78,7 @@ impl Files {
 #[doc(hidden)]
 #[derive(Default)]
 pub struct Remarks {
-    /// Notes and warnings for people.
+    /// Notes and warnings for people, including the doubts that nobody has taken.
     pub lines: Vec<String>,
     /// The records whose type has no message.
     pub unhandled: u64,
@@ -108,6 +123,23 @@ pub struct Parser<'p> {
     may_be_damaged: bool,
     /// The message whose last malformed line could be read if it were open.
     fits_if_open: Option<String>,
+    /// Whether the last record stands for a malformed one.
+    is_malformed: bool,
+    doubts: VecDeque<Doubt>,
+    present: PresentFile,
+    finished: Finished,
+}
+
+#[derive(Default)]
+struct PresentFile {
+    index: usize,
+    tally: SharedTally,
+    /// The records of the earlier files.
+    records_before: u64,
+    /// An empty trace on stdin or in `/dev/null` is the usual way to run without inputs.
+    may_be_empty: bool,
+    has_wrong_checksum: bool,
+    has_ended: bool,
 }
 
 enum Source {
@@ -118,7 +150,7 @@ enum Source {
 
 impl<'p> Parser<'p> {
     /// Another system's records go to the first process.
-    pub fn open(files: Files, processes: Vec<Whose<'p>>) -> Result<Parser<'p>, Unusable> {
+    pub fn open(mut files: Files, processes: Vec<Whose<'p>>) -> Result<Parser<'p>, Unusable> {
         // A mistyped name should not come to light only after the files before it have run.
         for path in files
             .paths
@@ -130,6 +162,7 @@ impl<'p> Parser<'p> {
                 .map_err(|error| Unusable::read(path.display(), &error))?;
             crate::inputs::note(path);
         }
+        files.takes_digests |= files.paths.len() > 1;
         let rules = Vec::from_iter(
             processes
                 .iter()
@@ -139,8 +172,7 @@ impl<'p> Parser<'p> {
             .first()
             .ok_or_else(|| Unusable::file("a trace", "it needs a process"))?;
         let mut parser = Parser {
-            messages: Messages::new(*first, &files.options, &rules[0])
-                .map_err(|why| Unusable::file("`--as`", why))?,
+            messages: Messages::new(*first, &files.options, &rules[0])?,
             files,
             source: None,
             name: String::new(),
@@ -153,6 +185,10 @@ impl<'p> Parser<'p> {
             resembles_trace: false,
             may_be_damaged: false,
             fits_if_open: None,
+            is_malformed: false,
+            doubts: VecDeque::new(),
+            present: PresentFile::default(),
+            finished: Finished::default(),
         };
         parser.open_next()?;
         Ok(parser)
@@ -160,11 +196,24 @@ impl<'p> Parser<'p> {
 
     /// Returns false if no file is left.
     fn open_next(&mut self) -> Result<bool, Unusable> {
+        self.end_file();
         let Some(path) = self.files.paths.pop_front() else {
             return Ok(false);
         };
         let name = shown(&path, "stdin");
-        let source = self.open_source(&path, &name)?;
+        let tally = Tally::shared(self.files.takes_digests);
+        let source = self.open_source(&path, &name, tally.clone())?;
+        self.present = PresentFile {
+            index: self.present.index + usize::from(self.source.is_some()),
+            tally,
+            records_before: self.records,
+            may_be_empty: !self.files.options.is_foreign()
+                && matches!(path.to_str(), Some("-" | "/dev/null")),
+            ..PresentFile::default()
+        };
+        if self.files.takes_digests {
+            self.doubts.extend(self.finished.start(&path, &name));
+        }
         if let Some(Source::Foreign(finished)) = self.source.replace(source) {
             self.notes.extend(finished.notes());
         }
@@ -175,30 +224,18 @@ impl<'p> Parser<'p> {
         Ok(true)
     }
 
-    fn open_source(&mut self, path: &Path, name: &str) -> Result<Source, Unusable> {
+    fn open_source(
+        &mut self,
+        path: &Path,
+        name: &str,
+        tally: SharedTally,
+    ) -> Result<Source, Unusable> {
         let options = &self.files.options;
-        let opened =
-            (self.files.open)(path).and_then(|source| Stream::new(source, options.encoding));
+        let opened = (self.files.open)(path)
+            .and_then(|source| Stream::tallied(source, options.encoding, tally));
         let mut stream = opened.map_err(|error| Unusable::read(name, &error))?;
         if options.is_foreign() {
-            let records = Records::open(
-                name,
-                stream,
-                options,
-                Some(&self.messages.wanted(&self.rules[0])),
-            )?;
-            let header = records.table().map_or(&[][..], |(_, names)| names);
-            let started = self.messages.start_file(&self.rules[0], header);
-            let absent = started
-                .map_err(|why| Unusable::file(format_args!("{name}:{}", records.line()), why))?;
-            // With one file, the warning about fields that no record had says the same.
-            if !absent.is_empty() && (self.source.is_some() || !self.files.paths.is_empty()) {
-                self.notes.push(format!(
-                    "warning: {name} has no column for `{}`",
-                    absent.join("`, `")
-                ));
-            }
-            return Ok(Source::Foreign(records));
+            return self.open_foreign(path, name, stream).map(Source::Foreign);
         }
         let is_binary = match Form::of_name(path) {
             Some(Form::Frames) => stream.first.first() != Some(&b'{'),
@@ -292,6 +329,11 @@ impl<'p> Parser<'p> {
                 lines.push(format!("warning: no record had `{fields}`; check the spelling, or name the column with `--column FIELD=COLUMN`"));
             }
         }
+        lines.extend(
+            self.doubts
+                .iter()
+                .map(|doubt| format!("warning: {}", doubt.text)),
+        );
         lines.extend(self.messages.note());
         Remarks {
             lines,
@@ -303,6 +345,21 @@ impl<'p> Parser<'p> {
     /// The records read so far.
     pub fn records(&self) -> u64 {
         self.records
+    }
+
+    /// The number of the present file, from 0.
+    pub fn file_index(&self) -> usize {
+        self.present.index
+    }
+
+    /// Whether the last record is the message of [`Options::malformed_as`], in place of a malformed one.
+    pub fn is_malformed(&self) -> bool {
+        self.is_malformed
+    }
+
+    /// The files that were read to their end. A single file is listed only with [`Files::takes_digests`].
+    pub fn finished_files(&self) -> &[FinishedFile] {
+        &self.finished.files
     }
 
     /// Whether the present file is a gzip archive, whose checksum comes only at its end.
@@ -333,24 +390,7 @@ impl<'p> Parser<'p> {
         let (input, objects) = match &mut self.source {
             None => return Ok(Step::End),
             Some(Source::Jsonl(stream, objects)) => (&mut stream.input, objects),
-            Some(Source::Foreign(records)) => {
-                let Some(input) =
-                    records.read(|found| self.messages.input(&self.rules[0], found.members))?
-                else {
-                    if records.is_in_footer() {
-                        return Ok(Step::Skipped);
-                    }
-                    if self.number == 0 {
-                        self.notes
-                            .push(format!("warning: {} has no records", self.name));
-                    }
-                    return Ok(Step::End);
-                };
-                self.number = records.line();
-                let record = input
-                    .map_err(|text| Problem::Malformed(format!("{}: {text}", self.place())))?;
-                return Ok(record.map_or(Step::Skipped, |record| Step::Record(0, record)));
-            }
+            Some(Source::Foreign(_)) => return self.step_foreign(),
             Some(Source::Frames(stream, frames)) => {
                 self.number += 1;
                 let next = frames.read(&mut stream.input);

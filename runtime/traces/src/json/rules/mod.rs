@@ -1,12 +1,16 @@
 //! Which member of a record fills which field of the program, and how its values are spelt.
 //!
-//! [`Rules`] also remember what each field has shown so far. That can lead to an error or a warning, but never changes a value.
+//! [`Rules`] also remember what each field has shown so far. That can lead to an error or a doubt, but never changes how a value is read.
+
+mod absent;
 
 use super::members::{Member, Raw, both_match, follow, position};
+use super::provenance::{Fact, Provenance};
 use crate::spelling::dates::{self, Date};
 use crate::spelling::numbers::{Mark, Number};
 use crate::spelling::times::{self, DateOrder};
 use crate::spelling::{Setting, Spelling, Unreadable, cited, names};
+use absent::Offered;
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use smallvec::SmallVec;
@@ -27,6 +31,9 @@ pub(crate) struct Rules {
     options: Option<FieldOptions>,
     /// By the id of the record's type.
     tables: Vec<OnceCell<Box<Table>>>,
+    pub(crate) provenance: RefCell<Provenance>,
+    /// If a number of the last record was the sum of its field so far: the number of terms in that sum. The parser resets it.
+    pub(crate) summed_terms: Cell<u64>,
 }
 
 /// The fields of one record type.
@@ -35,6 +42,8 @@ pub(crate) struct Table {
     /// Records mostly have the same names as the one before.
     last: RefCell<Option<Binding>>,
     was_used: Cell<bool>,
+    /// `None` over HTTP, which has no doubts.
+    offered: Option<RefCell<Offered>>,
 }
 
 struct Binding {
@@ -52,7 +61,14 @@ pub(crate) struct Column {
     /// The member that an option gives to this field.
     pub(crate) source: Option<String>,
     pub(super) spelling: Spelling,
-    was_present: Cell<bool>,
+    /// Set if the source is `@line` or the like.
+    pub(crate) fact: Option<Fact>,
+    /// Whether a record of the present file has had it.
+    pub(super) is_in_file: Cell<bool>,
+    /// Whether an earlier file has had it, or a doubt has reported it.
+    is_accounted_for: Cell<bool>,
+    /// The sum of its numbers in the present file, and how many of them were not zero.
+    sum: Cell<(f64, u64)>,
     /// How often its default took the place of an empty value.
     pub(super) defaults: Cell<u64>,
     mark: Cell<Option<Mark>>,
@@ -63,6 +79,8 @@ impl Rules {
     pub(crate) fn of_request(program: &Program) -> Rules {
         Rules {
             options: None,
+            provenance: RefCell::default(),
+            summed_terms: Cell::new(0),
             tables: (0..program.types.len()).map(|_| OnceCell::new()).collect(),
         }
     }
@@ -106,6 +124,7 @@ impl Rules {
                 columns: columns.collect(),
                 last: RefCell::default(),
                 was_used: Cell::new(false),
+                offered: self.options.is_some().then(RefCell::default),
             })
         })
     }
@@ -118,6 +137,7 @@ impl Rules {
         if let Some(options) = &self.options {
             let source = options.columns.iter().rfind(|(field, _)| is_meant(field));
             column.source = source.map(|(_, source)| source.clone());
+            column.fact = source.and_then(|(_, source)| Fact::of_column(source));
             column.spelling = Spelling::of_field(&options.settings, is_meant);
         }
         column
@@ -138,33 +158,46 @@ impl Rules {
     }
 
     /// The fields of the record types that were read at least once.
-    fn used(&self) -> impl Iterator<Item = (TypeId, &Column)> {
+    fn used(&self) -> impl Iterator<Item = (TypeId, &Table, &Column)> {
         let tables = (0..)
             .zip(&self.tables)
             .filter_map(|(id, table)| Some((TypeId(id), table.get()?)));
         let tables = tables.filter(|(_, table)| table.was_used.get());
-        tables.flat_map(|(id, table)| table.columns.iter().map(move |column| (id, column)))
+        tables.flat_map(|(id, table)| {
+            table
+                .columns
+                .iter()
+                .map(move |column| (id, &**table, column))
+        })
     }
 
     /// Another file may have other columns and spellings.
     pub(crate) fn start_file(&self) {
         for table in self.tables.iter().filter_map(OnceCell::get) {
             table.last.take();
+            if let Some(offered) = &table.offered {
+                offered.take();
+            }
             table.columns.iter().for_each(Column::start_file);
         }
     }
 
-    /// The fields that no record had, each as `Payment.amount`.
-    pub(crate) fn never_present(&self, types: &TypeTable) -> Vec<String> {
-        let absent = self.used().filter(|(_, column)| !column.was_present.get());
-        absent
-            .map(|(record, column)| format!("{}.{}", types.name(record), column.name))
-            .collect()
+    /// Adds a number to the sum of its field, which helps to recognise a line of totals.
+    #[inline]
+    pub(super) fn add_up(&self, column: &Column, number: f64) {
+        const TOLERANCE: f64 = 1e-9;
+        let (sum, terms) = column.sum.get();
+        if (number - sum).abs() < TOLERANCE * number.abs() {
+            self.summed_terms.update(|most| most.max(terms));
+        }
+        column
+            .sum
+            .set((sum + number, terms + u64::from(number != 0.0)));
     }
 
     /// How often a default took the place of an empty value.
     pub(crate) fn defaults(&self) -> u64 {
-        self.used().map(|(_, column)| column.defaults.get()).sum()
+        self.used().map(|(.., column)| column.defaults.get()).sum()
     }
 }
 
@@ -202,10 +235,12 @@ impl Table {
         for (column, index) in self.columns.iter().zip(&binding.indexes) {
             let value = match (index, &column.source) {
                 (Some(index), _) => Some(members[*index].value),
-                (None, Some(source)) => follow(members, source, |_, _| false)?,
-                (None, None) => None,
+                (None, Some(source)) if column.fact.is_none() => {
+                    follow(members, source, |_, _| false)?
+                }
+                (None, _) => None,
             };
-            column.was_present.update(|was| was || value.is_some());
+            column.is_in_file.update(|was| was || value.is_some());
             values.push(value);
         }
         Ok(values)
@@ -244,6 +279,7 @@ impl Table {
             }
             indexes.push(index);
         }
+        self.note_unused(members, &indexes);
         let names = names.map(str::to_owned).collect();
         Ok(Binding {
             names,
@@ -260,6 +296,9 @@ impl Column {
     }
 
     pub(crate) fn start_file(&self) {
+        self.is_accounted_for
+            .update(|was| was | self.is_in_file.take());
+        self.sum.take();
         self.mark.take();
         self.order.take();
     }

@@ -3,6 +3,8 @@
 //! The header is the first row that names the program's fields. That needs no later row, so a pipe is not held up. If no row clearly
 //! does, or there is no program yet, the header is the first full row that is as wide as the rows below it.
 
+mod title;
+
 use super::TableOptions;
 use super::cells::Cells;
 use crate::spelling::numbers::Number;
@@ -36,6 +38,8 @@ pub struct Layout {
     pub starts_with_data: bool,
     /// Whether that row names a column that the program reads.
     pub(super) is_named: bool,
+    /// The line on which another table starts among the skipped lines, from 1.
+    pub(super) skipped_table: Option<u64>,
 }
 
 /// What a row looks like with one delimiter.
@@ -47,10 +51,12 @@ struct Shape {
     named: usize,
     has_required: bool,
     is_comment: bool,
+    /// Whether it starts with a label such as `Account:`.
+    is_labelled: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Kind {
+pub(super) enum Kind {
     Empty,
     Text,
     /// A number or a time.
@@ -117,14 +123,14 @@ pub(super) fn find(
             trial.push_line(number, &line, wanted.unwrap_or_default());
         }
         if let Some(layout) = wanted.and_then(|wanted| by_names(&trials, wanted.len(), is_fixed)) {
-            return Ok(layout);
+            return Ok(title::examine(&trials, layout));
         }
     }
     let empty = Layout {
         skipped_lines: first_line,
         ..Layout::default()
     };
-    Ok(by_shapes(&trials, is_fixed).unwrap_or(empty))
+    Ok(by_shapes(&trials, is_fixed).map_or(empty, |layout| title::examine(&trials, layout)))
 }
 
 /// The layout, if the latest row is clearly the first of the table.
@@ -319,6 +325,7 @@ impl Trial {
             skipped_lines: row.line,
             starts_with_data: row.count(Kind::Value) > 0 && !self.names_values(index, index),
             is_named: row.named > 0,
+            skipped_table: None,
         }
     }
 }
@@ -337,6 +344,10 @@ impl Shape {
             kinds: cells.iter().map(|cell| Kind::of(cell.trim())).collect(),
             named: named.len(),
             is_comment: cells.row().starts_with('#'),
+            is_labelled: cells
+                .iter()
+                .next()
+                .is_some_and(|cell| cell.contains(": ") || cell.ends_with(':')),
             has_required: missing.iter().all(|wanted| !wanted.is_required),
         }
     }
@@ -355,7 +366,7 @@ impl Shape {
 }
 
 impl Kind {
-    fn of(cell: &str) -> Kind {
+    pub(super) fn of(cell: &str) -> Kind {
         let spelling = Spelling::default();
         if cell.is_empty() {
             Kind::Empty

@@ -1,0 +1,53 @@
+//! Where a record came from. `--column FIELD=@line` and the like pass that on to a handler.
+
+use crate::numbers::push_int;
+
+/// What a reader knows about a record, besides its fields.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Fact {
+    File,
+    Line,
+    Text,
+    /// Why the record is malformed.
+    Reason,
+}
+
+impl Fact {
+    pub(crate) fn of_column(column: &str) -> Option<Fact> {
+        match column {
+            "@file" => Some(Fact::File),
+            "@line" => Some(Fact::Line),
+            "@text" => Some(Fact::Text),
+            "@reason" => Some(Fact::Reason),
+            _ => None,
+        }
+    }
+}
+
+/// The facts about the present record. They stay empty in a trace.
+#[derive(Default)]
+pub(crate) struct Provenance {
+    pub(crate) file: String,
+    line: String,
+    text: String,
+    pub(crate) reason: String,
+}
+
+impl Provenance {
+    pub(crate) fn start_record(&mut self, line: u64, text: &[u8]) {
+        self.line.clear();
+        push_int(line.cast_signed(), &mut self.line);
+        self.text.clear();
+        self.text += &String::from_utf8_lossy(text);
+    }
+
+    pub(crate) fn get(&self, fact: Fact) -> Option<&str> {
+        let value = match fact {
+            Fact::File => &self.file,
+            Fact::Line => &self.line,
+            Fact::Text => &self.text,
+            Fact::Reason => &self.reason,
+        };
+        (!value.is_empty()).then_some(value)
+    }
+}

@@ -1,0 +1,51 @@
+//! Counts, hashes and verifies the bytes of a file as they pass, after unpacking and before any change of encoding.
+
+use crate::checksums::Follower;
+use sha2::{Digest, Sha256};
+use std::cell::RefCell;
+use std::io::{self, Read};
+use std::rc::Rc;
+
+#[derive(Default)]
+pub(crate) struct Tally {
+    pub(crate) bytes: u64,
+    hasher: Option<Sha256>,
+    pub(crate) checks: Follower,
+}
+
+pub(crate) type SharedTally = Rc<RefCell<Tally>>;
+
+impl Tally {
+    pub(crate) fn shared(takes_digest: bool) -> SharedTally {
+        Rc::new(RefCell::new(Tally {
+            hasher: takes_digest.then(Sha256::new),
+            ..Tally::default()
+        }))
+    }
+
+    pub(crate) fn digest(&self) -> Option<[u8; 32]> {
+        Some(self.hasher.clone()?.finalize().into())
+    }
+}
+
+/// A source that keeps a tally up to date.
+pub(crate) struct Tallied {
+    pub(crate) source: Box<dyn Read>,
+    pub(crate) tally: SharedTally,
+}
+
+impl Read for Tallied {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.source.read(buffer)?;
+        let tally = &mut *self.tally.borrow_mut();
+        tally.bytes += count as u64;
+        if let Some(hasher) = &mut tally.hasher {
+            hasher.update(&buffer[..count]);
+        }
+        tally.checks.push(&buffer[..count]);
+        if count == 0 && !buffer.is_empty() {
+            tally.checks.finish();
+        }
+        Ok(count)
+    }
+}
