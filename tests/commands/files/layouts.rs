@@ -163,7 +163,7 @@ fn no_row_is_left_out_or_misread_without_a_word() {
             "name,amount\na,1\n",
             "--trace other.csv",
             0,
-            "other.csv has no column for `amount`",
+            "other.csv has no column for `Row.amount`",
         ),
         (
             "name,amount\na,1\n",
@@ -177,7 +177,8 @@ fn no_row_is_left_out_or_misread_without_a_word() {
             5,
             "refused F10",
         ),
-        ("", "", 0, "has no records"),
+        ("", "", 0, "warning: input: the file is empty"),
+        ("name,amount\n", "", 0, "has no records"),
     ] {
         let ran = desk.read(table, options);
         assert!(

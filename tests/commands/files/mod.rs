@@ -1,9 +1,11 @@
 //! Other systems' files, into a run and out of it.
 
 mod checksums;
+mod doubts;
 mod layouts;
 mod outputs;
 mod pipes;
+mod provenance;
 mod samples;
 mod service;
 mod values;

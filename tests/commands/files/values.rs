@@ -74,12 +74,16 @@ fn absent_and_empty_values_follow_the_declaration() {
         "",
         r#"{"t": "", "n": 5, "o": null, "typo": null}"#,
     );
-    assert_has(&ran.err, "warning: no record had `Row.typo`");
+    assert_has(&ran.err, "warning: input has no column for `Row.typo`");
     assert_has(ran.summary(), "defaulted 1");
-    desk.reads(
+    let ran = desk.reads(
         r#"{"t": "a"}"#,
         "",
         r#"{"t": "a", "n": 5, "o": 1, "typo": null}"#,
+    );
+    assert_has(
+        &ran.err,
+        "warning: no record had `Row.n`, `Row.o`, `Row.typo`",
     );
     desk.refuses(r#"{"t": null}"#, &["Row.t", "`option<text>`"]);
     desk.refuses(r#"{"n": 1}"#, &["the field `t` is missing"]);
@@ -137,4 +141,45 @@ fn a_trace_stays_strict_about_names_unless_the_message_is_open() {
         desk.must(&run.replace("main.pasc", "main.pascb")).out,
         bodies
     );
+}
+
+#[test]
+fn a_date_is_the_day_that_is_written() {
+    let program = "use std.date
+param paid: option<Date> = none
+message Row { due: Date }
+message Seen { day: text }
+on Row(m) { reply Seen { day: \"{paid.get_or(m.due)}\" } }
+";
+    let desk = Desk::new("dates", program);
+    desk.must("build main.pasc");
+    let seen = r#"{"day": "2030-02-01"}"#;
+    for (cell, options) in [
+        ("2030-02-01", "--utc-offset +01:00"),
+        ("2030-02-01T00:00:00+09:00", ""),
+        ("1 Feb 2030", ""),
+        ("02/01/30", "--date-order mdy"),
+        ("20300201", "--date-format due=%Y%m%d --utc-offset +01:00"),
+        ("2030-02-01T23:30:00-0500", "--date-format %FT%T%z"),
+        ("1970-01-01", "--param paid=2030-02-01"),
+    ] {
+        desk.reads(format!("due\n{cell}\n"), options, seen);
+    }
+    desk.refuses("due\n02/01/2030\n", &["ambiguous", "--date-order"]);
+    desk.refuses("due\n31/01/2030\n01/31/2030\n", &["different order"]);
+    desk.refuses("due\n2030-02-29\n", &["Row.due", "not a valid date"]);
+    desk.refuses("due\n2030-02-01 08:00\n", &["time of day", "--date-format"]);
+    assert_eq!(
+        desk.read("due\n01/13/2030\n", "--date-format %d/%m/%Y")
+            .code,
+        5
+    );
+    for due in [r#""2030-02-01""#, r#"{"year": 2030, "month": 2, "day": 1}"#] {
+        let body = format!("{{\"due\": {due}}}");
+        desk.reads(&body, "", seen);
+        let line = format!("{{\"from\": \"ann\", \"type\": \"Row\", \"body\": {body}}}\n");
+        desk.write("trace.jsonl", line.repeat(2));
+        let ran = desk.must("run main.pascb --trace trace.jsonl --output bodies");
+        assert_eq!(ran.out, format!("{seen}\n{seen}\n"));
+    }
 }

@@ -1,0 +1,358 @@
+//! Each doubt of the readers has files that raise it, and near misses that do not.
+
+use super::gzip;
+use crate::common::{assert_has, file, folder};
+use pasc_traces::checksums::Stamper;
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::foreign::Options;
+use pasc_traces::intake::Source;
+use pasc_traces::{Files, Parser, Problem, Step, Whose, json};
+use pasc_vm::Program;
+use std::io::{self, Cursor, Read};
+use std::rc::Rc;
+use std::sync::LazyLock;
+
+static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
+    let source = "use std.decimal
+message Row { payee: text, amount: Decimal }
+message Order { payee: text, discount: int = 0, line2: option<text>, updated_at: option<text> }
+on Row(m) when m.amount > 0 { reply m }
+";
+    pasc_lang::compile(&pasc_lang::SourceFile::new("main.pasc", source))
+        .unwrap()
+        .program
+});
+
+const TABLE: &str = "day,payee,amount,note\n2030-01-02,Shop,5.25,a\n2030-01-03,Rent,600,b\n2030-01-04,Cafe,3.10,c\n";
+
+/// Gives a few bytes at a time, as a pipe may.
+struct Pieces(Cursor<Vec<u8>>);
+
+impl Source for Pieces {}
+
+impl Read for Pieces {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        (&mut self.0).take(7).read(buffer)
+    }
+}
+
+/// Files of rows, which are all named `stdin`.
+fn files(contents: &[impl AsRef<[u8]>]) -> Files {
+    let contents = Vec::from_iter(contents.iter().map(|content| content.as_ref().to_vec()));
+    let options = Options {
+        message: Some("Row".to_owned()),
+        ..Options::default()
+    };
+    let mut files = Files::new(contents.iter().map(|_| "-".into()), options);
+    let contents = std::cell::RefCell::new(contents.into_iter());
+    files.open = Rc::new(move |_| {
+        Ok(Box::new(Pieces(Cursor::new(
+            contents.borrow_mut().next().unwrap(),
+        ))))
+    });
+    files
+}
+
+fn whose() -> Vec<Whose<'static>> {
+    vec![Whose {
+        program: &PROGRAM,
+        own: "p",
+    }]
+}
+
+/// Reads to the end, and skips malformed records. `None` if a file is broken.
+fn read(files: Files) -> Option<(Parser<'static>, Vec<Doubt>)> {
+    let mut parser = Parser::open(files, whose()).ok()?;
+    let mut doubts = Vec::new();
+    loop {
+        let step = parser.step();
+        doubts.extend(std::iter::from_fn(|| parser.take_doubt()));
+        match step {
+            Ok(Step::End) => return Some((parser, doubts)),
+            Ok(_) | Err(Problem::Malformed(_)) => {}
+            Err(_) => return None,
+        }
+    }
+}
+
+#[track_caller]
+fn assert_doubt(files: Files, cause: Cause, part: &str) {
+    let (_, doubts) = read(files).unwrap();
+    assert!(
+        matches!(&doubts[..], [doubt] if doubt.cause == cause),
+        "{part}: {doubts:?}"
+    );
+    assert_has(&doubts[0].text, part);
+}
+
+#[track_caller]
+fn assert_clean(files: Files, records: u64) {
+    let mut parser = Parser::open(files, whose()).unwrap();
+    while parser.step().unwrap() != Step::End {}
+    assert_eq!((parser.take_doubt(), parser.records()), (None, records));
+}
+
+fn with_footer(text: &str, footer: &str) -> Files {
+    let mut files = files(&[text]);
+    files.options.table.footer = Some(footer.to_owned());
+    files
+}
+
+#[test]
+fn each_record_of_an_unknown_type_is_a_doubt() {
+    let typed = |rows: &str| {
+        let mut files = files(&[format!("kind,payee,amount\n{rows}")]);
+        files.options.message = None;
+        files.options.type_field = Some("kind".to_owned());
+        files
+    };
+    assert_doubt(typed("row,a,1\nping,b,2\n"), Cause::NoHandler, "stdin:3:");
+    assert_eq!(read(typed(&"ping,b,2\n".repeat(50))).unwrap().1.len(), 50);
+    assert_clean(typed("row,a,1\nROW,b,-2\n"), 2);
+}
+
+#[test]
+fn a_skipped_table_is_a_doubt_but_a_title_is_not() {
+    for above in [
+        "Tag;Betrag\n01.01.2030;1,50\n02.01.2030;2,50\n",
+        "who,sum,unit\nann,1,EUR\nbob,2,EUR\neve,3,EUR\n\n",
+        "2030-01-01,Shop,1,a\n",
+    ] {
+        let text = format!("{above}{TABLE}");
+        let lines = above.lines().count() as u64;
+        assert_doubt(
+            files(&[&text]),
+            Cause::SkippedTable,
+            &format!("`--skip-lines {lines}`"),
+        );
+        let mut joined = files(&[&text]);
+        joined.options.table.skipped_lines = Some(lines);
+        assert_clean(joined, 3);
+    }
+    for title in [
+        "Statement,,,\n2030-01-31,,,\n\n",
+        "Account,123\nFrom,2030-01-01\nTo,2030-01-31\nAmount,in euros\nBalance,5.25\n",
+        "Opening balance,2030-01-01,5\nClosing balance,2030-01-31,7\n",
+        "# a,1,2\n# b,1,2\n# c,1,2\n",
+    ] {
+        assert_clean(files(&[format!("{title}{TABLE}")]), 3);
+    }
+}
+
+#[test]
+fn a_table_that_goes_on_below_the_footer_is_a_doubt() {
+    let month = format!("{TABLE}Total,,608.35,\n");
+    for rest in [&month, "2030-02-01,Shop,1,a\n"] {
+        assert_doubt(
+            with_footer(&format!("{month}{rest}"), "Total"),
+            Cause::SkippedTable,
+            "stdin:6:",
+        );
+    }
+    assert_clean(
+        with_footer(&format!("{month}Tax,included,97.13,EUR\n"), "Total"),
+        3,
+    );
+}
+
+#[test]
+fn a_file_without_bytes_is_a_doubt_but_one_without_records_is_not() {
+    for empty in [Vec::new(), gzip("")] {
+        assert_doubt(files(&[empty]), Cause::EmptyFile, "stdin");
+    }
+    assert_clean(files(&["payee,amount\n", "payee,amount\n", "[]", "[]"]), 0);
+}
+
+#[test]
+fn a_line_of_totals_needs_two_signs() {
+    for (end, footer) in [
+        ("Total,,1,\n", "Total"),
+        (",Account total,608.35,\nBalance,,700,\n", "'Account total'"),
+        ("2030-01-31,TOTAL,608.35,d\n", "2030-01-31,TOTAL,608.35,d"),
+        (",,608.35,\n", ",,"),
+    ] {
+        let text = format!("{TABLE}{end}");
+        assert_doubt(
+            files(&[&text]),
+            Cause::TotalsRow,
+            &format!("`--footer {footer}`"),
+        );
+        assert_clean(with_footer(&text, footer.trim_matches('\'')), 3);
+    }
+    for end in [
+        "2030-01-05,Total,45,d\n",
+        "2030-01-05,Total,45,\n",
+        "2030-01-05,Savings,608.35,d\n",
+        "2030-01-05,Savings,608.35,\n2030-01-06,Shop,1,\n",
+        "2030-01-05,Refund,-608.35,d\n2030-01-06,,0,\n",
+        &format!(
+            "2030-01-05,Total,608.35,d\n{}",
+            "2030-01-06,Shop,1,e\n".repeat(5)
+        ),
+    ] {
+        assert_clean(
+            files(&[format!("{TABLE}{end}")]),
+            3 + end.lines().count() as u64,
+        );
+    }
+    assert_clean(files(&["payee,amount\nShop,5\nTotal,45\n"]), 2);
+}
+
+#[test]
+fn the_same_file_or_content_twice_is_a_doubt() {
+    let other = TABLE.replace("600", "601");
+    assert_doubt(
+        files(&[TABLE.into(), gzip(&other), gzip(TABLE)]),
+        Cause::DuplicateFile,
+        "same content",
+    );
+    assert_clean(files(&[TABLE, &other]), 6);
+
+    let path = file(&folder("files_twice"), "a.csv", "");
+    for second in [TABLE, &other] {
+        let mut twice = files(&[TABLE, second]);
+        twice.paths = [(&path).into(), path.replace("a.csv", "./a.csv").into()].into();
+        assert_doubt(twice, Cause::DuplicateFile, "same file");
+    }
+}
+
+#[test]
+fn a_parser_tells_its_files_and_their_digests() {
+    let mut single = files(&[gzip("[]")]);
+    single.takes_digests = true;
+    let (mut parser, _) = read(single).unwrap();
+    assert!(parser.step() == Ok(Step::End));
+    let [file] = parser.finished_files() else {
+        panic!("expected one file")
+    };
+    assert_eq!(
+        json::hex(&file.digest),
+        "4f53cda18c2baa0c0354bb5f9a3ecbe5ed12ab4d8e11ba873c2f11161202b945"
+    );
+    assert_eq!((file.bytes, file.records, parser.file_index()), (2, 0, 0));
+
+    let (parser, _) = read(files(&[TABLE, "payee,amount\na,1\n"])).unwrap();
+    assert_eq!(
+        (parser.finished_files()[1].records, parser.file_index()),
+        (1, 1)
+    );
+}
+
+#[test]
+fn the_name_of_a_file_does_not_depend_on_the_working_directory() {
+    let [inside, outside] = ["", "../job"].map(|folder| {
+        let mut files = files(&["amount,x\nbad,1\n"]);
+        files.folder = folder.into();
+        files.paths = [files.folder.join("in/a.csv")].into();
+        files.options.malformed_as = Some("Order".to_owned());
+        files.options.fields.columns = vec![("payee".to_owned(), "@file".to_owned())];
+        let mut parser = Parser::open(files, whose()).unwrap();
+        let step = parser.step().unwrap();
+        assert!(parser.is_malformed());
+        step
+    });
+    assert!(inside == outside);
+}
+
+#[test]
+fn a_missing_column_or_a_misspelt_key_is_a_doubt() {
+    let orders = |contents: &[&str]| {
+        let mut files = files(contents);
+        files.options.message = Some("Order".to_owned());
+        files
+    };
+    let whole = "payee,discount,line2,updated_at\na,,,\n";
+    assert_doubt(
+        orders(&[whole, &whole.replace("discount", "rebate")]),
+        Cause::MissingField,
+        "no column for `Order.discount`",
+    );
+    let misspelt = r#"{"payee": "a"} {"payee": "a", "Discuont": 1}"#;
+    assert_doubt(
+        orders(&[misspelt]),
+        Cause::MissingField,
+        "`--column Order.discount=Discuont`",
+    );
+    assert_clean(orders(&[whole, "payee\n"]), 1);
+    assert_clean(
+        orders(&[&format!(r#"{misspelt} {{"payee": "a", "discount": 1}}"#)]),
+        3,
+    );
+    assert_clean(
+        orders(&[r#"{"payee": "a", "line1": "", "created_at": "", "discount_code": ""}"#]),
+        1,
+    );
+}
+
+fn stamped(texts: &[&str], is_csv: bool, exit_code: u8) -> String {
+    let mut stamper = Stamper::new(is_csv);
+    let mut out = Vec::new();
+    for text in texts {
+        stamper.push(text.as_bytes(), &mut out);
+    }
+    stamper.close(exit_code, &mut out);
+    String::from_utf8(out).unwrap()
+}
+
+#[test]
+fn intact_checks_are_stripped() {
+    let long = format!("\"{}\",1\n", "a\"\"\n".repeat(500));
+    assert_clean(
+        files(&[stamped(&["payee,amount\n", &long, &long], true, 0)]),
+        2,
+    );
+    assert_clean(files(&[stamped(&[], true, 0), stamped(&[], false, 0)]), 0);
+    let mut wrapped = files(&[stamped(
+        &["{\"rows\": [{\"payee\": \"a\", \"amount\": 1}]}\n"],
+        false,
+        0,
+    )]);
+    wrapped.options.records = Some("rows".to_owned());
+    assert_clean(wrapped, 1);
+
+    for (text, is_csv) in [("amount\n1\n", true), ("{\"amount\": 1}\n", false)] {
+        let [plain, checked] = [text, &stamped(&[text], is_csv, 0)].map(|content| {
+            let mut files = files(&[content]);
+            files.options.fields.columns = vec![("payee".to_owned(), "@text".to_owned())];
+            Parser::open(files, whose()).unwrap().step().unwrap()
+        });
+        assert!(plain == checked, "{text}");
+    }
+}
+
+#[test]
+fn a_changed_or_cut_off_file_with_checks_is_a_doubt() {
+    let object = "{\"payee\": \"a\", \"amount\": 1}\n";
+    for (texts, is_csv) in [
+        (["payee,amount\na,1\n", "b,2\n"], true),
+        ([object; 2], false),
+    ] {
+        let text = stamped(&texts, is_csv, 0);
+        assert_clean(files(&[gzip(&text)]), 2);
+        assert_doubt(
+            files(&[stamped(&texts, is_csv, 3)]),
+            Cause::WrongChecksum,
+            "exit code 3",
+        );
+        assert_doubt(
+            files(&[text.replace('\n', "\r\n")]),
+            Cause::WrongChecksum,
+            "line endings",
+        );
+        for end in text.find('\n').unwrap()..text.len() {
+            assert_doubt(files(&[&text[..end]]), Cause::WrongChecksum, "line");
+        }
+        for bit in 0..8 * text.len() {
+            let mut flipped = text.clone().into_bytes();
+            flipped[bit / 8] ^= 1 << (bit % 8);
+            if let Some((_, doubts)) = read(files(&[flipped])) {
+                assert!(
+                    doubts
+                        .iter()
+                        .any(|doubt| doubt.cause == Cause::WrongChecksum),
+                    "bit {bit} of {text}"
+                );
+            }
+        }
+    }
+}
