@@ -5,9 +5,11 @@
 
 use super::{Mismatch, Outcome, Typed, refuse};
 use crate::json::members::{Member, Members, Raw, listed, minified};
+use crate::json::provenance::Fact;
 use crate::json::rules::{Column, Rules};
 use crate::json::write::is_decimal;
 use crate::numbers;
+use crate::spelling::dates::is_date;
 use crate::spelling::{self, Unreadable, cited};
 use pasc_vm::types::Type;
 use serde::Deserializer;
@@ -36,14 +38,20 @@ impl Typed<'_> {
         })?;
         for (index, field) in types.fields(self.ty).iter().enumerate() {
             let column = &table.columns[index];
+            let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", field.name));
             let Some(raw) = values[index] else {
+                if let Some(fact) = column.fact
+                    && !column.is_in_file.get()
+                    && self.part(field.ty).fact(rules, fact).map_err(within)?
+                {
+                    continue;
+                }
                 if self.context.is_required(self.ty, index) {
                     return refuse(missing(rules, &field.name, column, members));
                 }
                 self.context.push_default(self.ty, index, self.out)?;
                 continue;
             };
-            let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", field.name));
             let mut part = self.part(field.ty);
             part.open = Some(Open { rules, column });
             if part.filled(Open { rules, column }, raw).map_err(within)? {
@@ -56,6 +64,23 @@ impl Typed<'_> {
             self.context.push_default(self.ty, index, self.out)?;
         }
         Ok(())
+    }
+
+    /// Reads `@line` or the like. Returns false if the reader does not know it.
+    fn fact(self, rules: &Rules, fact: Fact) -> Outcome<bool> {
+        let provenance = rules.provenance.borrow();
+        let Some(text) = provenance.get(fact) else {
+            return Ok(false);
+        };
+        // Settings such as `--null 99` are about the file's own values.
+        let column = &Column::default();
+        self.filled(
+            Open { rules, column },
+            Raw::Cell {
+                text,
+                between_commas: true,
+            },
+        )
     }
 
     /// Reads an element of a collection.
@@ -101,12 +126,19 @@ impl Typed<'_> {
     ) -> Outcome {
         let has_parts = text.starts_with(['{', '[']);
         let number = || column.number(raw, text, ty);
+        let add_up = |int: &i64| rules.add_up(column, *int as f64);
         let word = match ty {
             Type::Text if has_parts && !raw.is_text() => return self.string(&minified(text)),
             Type::Text => return self.string(text),
             Type::Bytes | Type::Address if raw.is_text() || !has_parts => return self.string(text),
             Type::Record { .. } if !is_decimal(self.context.types, ty) => {
-                return self.open_object(rules, text);
+                if has_parts || !is_date(self.context.types, ty) {
+                    return self.open_object(rules, text);
+                }
+                let date = column
+                    .date(text)
+                    .or_else(|why| refuse(rules.explain(text, why)))?;
+                return date.into_iter().try_for_each(|part| self.push_word(part));
             }
             _ if has_parts => return self.nested(text),
             Type::Enum { .. } => return self.string(text),
@@ -116,11 +148,17 @@ impl Typed<'_> {
                 self.out.push(u8::from(value));
                 return Ok(());
             }
-            Type::Int if let Some(int) = numbers::int(text) => Ok(int),
-            Type::Int => number().and_then(|number| number.int()),
-            Type::Duration => column.micros(raw, text),
+            Type::Int if let Some(int) = numbers::int(text) => {
+                add_up(&int);
+                Ok(int)
+            }
+            Type::Int => number().and_then(|number| number.int()).inspect(add_up),
+            Type::Duration => column.micros(raw, text).inspect(add_up),
             Type::Float => match number() {
-                Ok(number) => number.float().map(f64::to_bits),
+                Ok(number) => number
+                    .float()
+                    .inspect(|float| rules.add_up(column, *float))
+                    .map(f64::to_bits),
                 Err(Unreadable::NotNumber) if let Some(infinite) = numbers::float(text) => {
                     Ok(infinite.to_bits())
                 }
@@ -131,6 +169,7 @@ impl Typed<'_> {
                 number()
                     .and_then(|number| number.decimal())
                     .map(|[whole, fraction]| {
+                        rules.add_up(column, whole as f64 + fraction as f64 * 1e-18);
                         self.out.extend(whole.to_le_bytes());
                         fraction
                     })
