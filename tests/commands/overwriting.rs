@@ -1,6 +1,7 @@
-//! No command overwrites its own input, and a file that is replaced keeps its permissions.
+//! No command overwrites its own input or a file of another kind, and a file that is replaced keeps its permissions.
 
 use crate::common::{Ran, assert_has, command, content, file, folder};
+use pasc_console::file_kind::FileKind;
 use std::fs::{Permissions, read, set_permissions};
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
@@ -68,17 +69,94 @@ fn an_output_that_is_an_input_is_refused() {
         let before = read(folder.join(input)).unwrap();
         let ran = pasc_in(&folder, &format!("{args} {input}"));
         assert_eq!(ran.code, 2, "{args}: {}", ran.err);
-        // `--lcov` refuses these files by their names already.
-        let is_lcov = args.ends_with("--lcov");
-        assert_has(
-            &ran.err,
-            if is_lcov {
-                "name a file for the report"
-            } else {
-                "would be overwritten"
-            },
-        );
+        assert_has(&ran.err, "would be overwritten");
         assert_eq!(read(folder.join(input)).unwrap(), before, "{args}");
+    }
+}
+
+/// Files that no output may replace.
+const OTHERS: [(&str, &str); 7] = [
+    ("other.pasc", "message Ping {}\n"),
+    ("feb.jsonl", "{\"customer\": \"ann\", \"cents\": 5}\n"),
+    ("towns.jsonl", "{\"state\": \"Ohio\", \"crc\": 5}\n"),
+    ("expected_sales.csv", "customer,cents\nann,5\n"),
+    ("pom.xml", "<?xml version=\"1.0\"?>\n<project/>\n"),
+    ("index.html", "<!doctype html>\n<title>Shop</title>\n"),
+    ("notes", "buy milk\n"),
+];
+
+#[test]
+fn an_output_replaces_only_an_empty_file_or_its_own_kind() {
+    let folder = folder("overwriting_kinds");
+    for name in ["counter.pasc", "trace.jsonl"] {
+        file(&folder, name, content(&format!("docs/first/{name}")));
+    }
+    file(
+        &folder,
+        "one.pasc",
+        "message Ping {}\non start { send self, Ping {} }\non Ping {}\ntest \"one\" { assert true }\n",
+    );
+    file(
+        &folder,
+        "one.toml",
+        "name = \"one\"\n[[process]]\nname = \"one\"\nprogram = \"one.pasc\"\n",
+    );
+    for args in [
+        "test one.pasc --junit ",
+        "run counter.pasc --trace trace.jsonl --lcov ",
+        "run counter.pasc --trace trace.jsonl --seed 1 --accept --expect ",
+        "build counter.pasc -o ",
+        "trace generate counter.pasc ",
+        "trace convert counter.pasc trace.jsonl ",
+        "profile counter.pasc --trace trace.jsonl --json ",
+        "profile counter.pasc --trace trace.jsonl --flame ",
+        "inject counter.pasc --trace trace.jsonl --samples 5 --json ",
+        "inject counter.pasc --trace trace.jsonl --samples 5 --html ",
+        "sim one.toml --seed 1 --json ",
+        "sim one.toml --seed 1 --log ",
+        "sim one.toml --seed 1 --chart ",
+        "sim one.toml --seed 1 --record one=",
+    ] {
+        for (name, text) in OTHERS {
+            let path = file(&folder, name, text);
+            let ran = pasc_in(&folder, &format!("{args}{name}"));
+            assert!(matches!(ran.code, 2 | 5), "{args}{name}: {}", ran.err);
+            assert_eq!(read(path).unwrap(), text.as_bytes(), "{args}{name}");
+        }
+        let own = file(&folder, "own", "");
+        for _ in 0..2 {
+            let ran = pasc_in(&folder, &format!("{args}own"));
+            assert_eq!(ran.code, 0, "{args}: {}", ran.err);
+            assert!(!read(&own).unwrap().is_empty(), "{args}");
+        }
+    }
+    assert_eq!(pasc_in(&folder, "test one.pasc --junit /dev/null").code, 0);
+    for args in ["dump own feb.jsonl", "backup one.toml feb.jsonl"] {
+        assert_has(
+            &pasc_in(&folder, &format!("{args} --replace")).err,
+            "would be overwritten",
+        );
+    }
+}
+
+#[test]
+fn results_replace_a_file_that_has_mostly_their_fields() {
+    let folder = folder("overwriting_results");
+    let may_replace = |(name, text): (&str, &str)| {
+        let results = FileKind::Results(&["customer", "total", "address"]);
+        results
+            .protect(Path::new(&file(&folder, name, text)))
+            .is_ok()
+    };
+    assert_eq!(OTHERS.map(may_replace), [false; OTHERS.len()]);
+    for text in [
+        "customer,total,address.city,address.zip,pasc_check\n",
+        "\u{feff}customer;total;removed\r\nann;1;2\r\n",
+        "{\"customer\": \"ann\"}\n",
+        "{\"to\": \"ann\", \"type\": \"Bill\", \"body\": {}, \"crc\": 1}\n",
+        "PSC1\0\0",
+    ] {
+        assert!(may_replace(("results", text)), "{text}");
     }
 }
 

@@ -4,6 +4,8 @@
 
 pub mod exit;
 #[doc(hidden)]
+pub mod file_kind;
+#[doc(hidden)]
 pub mod interrupt;
 mod outlet;
 pub mod output;

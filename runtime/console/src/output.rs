@@ -122,6 +122,13 @@ pub fn protect_inputs(output: &Path) -> Result<(), Failed> {
     }
 }
 
+/// Whether a path such as `/dev/stdout` stands for a file that the shell has opened.
+pub(crate) fn names_descriptor(path: &Path) -> bool {
+    ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc/self/fd"]
+        .iter()
+        .any(|start| path.starts_with(start))
+}
+
 /// Creates a file with the permissions of the one that it will replace, and with its owner if that is allowed.
 fn create_like(path: &Path, replaced: Option<&Metadata>) -> io::Result<File> {
     let Some(replaced) = replaced else {
@@ -169,10 +176,14 @@ impl Target {
     pub fn replace(path: &Path) -> Result<Target, Failed> {
         inputs::release(path);
         let replaced = path.metadata().ok();
-        let is_special = replaced.as_ref().is_some_and(|found| !found.is_file());
-        let created = match is_special {
-            true => File::create(path).map(|file| (file, None)),
-            false => Unfinished::create(path, |path| create_like(path, replaced.as_ref()))
+        let created = match &replaced {
+            Some(found) if !found.is_file() => File::create(path).map(|file| (file, None)),
+            // As in `--junit /dev/stdout >> log`.
+            Some(found) if found.len() > 0 && names_descriptor(path) => File::options()
+                .append(true)
+                .open(path)
+                .map(|file| (file, None)),
+            _ => Unfinished::create(path, |path| create_like(path, replaced.as_ref()))
                 .map(|(file, unfinished)| (file, Some(unfinished))),
         };
         let (file, unfinished) = created.map_err(|error| Failed::write(path.display(), &error))?;

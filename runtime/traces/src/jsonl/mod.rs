@@ -459,6 +459,19 @@ pub fn is_trace(path: &std::path::Path) -> bool {
         .is_some_and(|object| resembles_line(&object))
 }
 
+/// Whether an object has all the keys that a line of a trace needs, and no unknown one.
+#[doc(hidden)]
+pub fn is_input(line: &Map<String, Json>) -> bool {
+    let fits = |needed: &[&str], known: &[&str]| {
+        needed.iter().all(|key| line.contains_key(*key))
+            && line.keys().all(|key| known.contains(&key.as_str()))
+    };
+    fits(&["from", "type"], &KEYS)
+        || fits(&["timer"], &TIMER_KEYS)
+        || fits(&["start"], &START_KEYS)
+        || fits(&["frame"], &FRAME_KEYS)
+}
+
 /// Whether an object has the keys of a line of a trace, even if one of them is missing or misspelt.
 pub(crate) fn resembles_line(object: &Object) -> bool {
     let kinds = [&KEYS[..], &TIMER_KEYS, &START_KEYS, &FRAME_KEYS];

@@ -13,19 +13,8 @@ pub struct CoverageArgs {
     #[arg(long)]
     coverage: bool,
     /// Also write how often each line ran, in the format of lcov; `-` writes to stdout
-    #[arg(long, value_name = "FILE", value_parser = report_file)]
+    #[arg(long, value_name = "FILE")]
     lcov: Option<PathBuf>,
-}
-
-/// `pasc test --lcov shop.pasc` must not overwrite the program.
-fn report_file(name: &str) -> Result<PathBuf, &'static str> {
-    match [".pasc", ".pascb", ".jsonl"]
-        .iter()
-        .any(|it| name.ends_with(it))
-    {
-        true => Err("name a file for the report, such as `lcov.info`"),
-        false => Ok(name.into()),
-    }
 }
 
 impl CoverageArgs {

@@ -1,53 +1,75 @@
-//! Refuses a command whose output is one of its own inputs, before it does any work.
+//! Refuses a command that would overwrite one of its own inputs or a file of another kind, before it does any work.
 
+use crate::folder::canonical;
 use clap::ArgMatches;
 use pasc_console::exit::Failed;
+use pasc_console::file_kind::FileKind;
 use pasc_console::output::protect_inputs;
 use pasc_traces::inputs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
-/// The arguments that name a file to write. Every other path is an input.
-const OUTPUTS: [&str; 10] = [
-    "chart",
-    "flame",
-    "html",
-    "json",
-    "junit",
-    "lcov",
-    "log",
-    "output",
-    "record_outputs",
-    "resume",
-];
+enum Role {
+    Input,
+    Output(FileKind<'static>),
+    /// An output whose command refuses to replace any file of another kind.
+    GuardedOutput,
+}
+
+/// What a command does with the path in an argument.
+fn role(command: &str, argument: &str, matches: &ArgMatches) -> Role {
+    let replaces = matches!(matches.try_get_one("replace"), Ok(Some(&true)));
+    Role::Output(match (command, argument) {
+        ("backup", "file") if replaces => FileKind::Backup,
+        ("dump", "output") if replaces => FileKind::Dump,
+        ("dump", "output") | (_, "resume") => return Role::GuardedOutput,
+        ("build", "output") => FileKind::BuiltProgram,
+        (_, "output") | ("sim", "record") => FileKind::Trace,
+        (_, "chart") => FileKind::Chart,
+        (_, "flame") => FileKind::FlameGraph,
+        (_, "html") => FileKind::FaultPage,
+        (_, "json") => FileKind::JsonReport,
+        (_, "junit") => FileKind::Junit,
+        (_, "lcov") => FileKind::Lcov,
+        (_, "log") => FileKind::SimulationLog,
+        (_, "record_outputs") => FileKind::ExpectedOutputs,
+        _ => return Role::Input,
+    })
+}
+
+fn paths<'m>(matches: &'m ArgMatches, argument: &str) -> Vec<&'m Path> {
+    if argument == "record"
+        && let Ok(Some((_, file))) = matches.try_get_one::<(String, String)>(argument)
+    {
+        return vec![Path::new(file)];
+    }
+    let paths = matches.try_get_many::<PathBuf>(argument).ok().flatten();
+    paths.into_iter().flatten().map(PathBuf::as_path).collect()
+}
 
 /// Files that the command finds later, such as modules, are protected when it writes.
 pub fn protect(mut matches: &ArgMatches) -> Result<(), Failed> {
     inputs::track();
-    while let Some((command, inner)) = matches.subcommand() {
-        // `pasc trace convert` loses nothing, so it may replace its trace.
-        if command == "convert" {
-            return Ok(());
-        }
-        matches = inner;
+    let mut command = "";
+    while let Some(inner) = matches.subcommand() {
+        (command, matches) = inner;
     }
-    let paths = |id: &str| {
-        matches
-            .try_get_many::<PathBuf>(id)
-            .ok()
-            .flatten()
-            .into_iter()
-            .flatten()
-    };
-    let (outputs, others): (Vec<&str>, Vec<&str>) = matches
-        .ids()
-        .map(|it| it.as_str())
-        .partition(|it| OUTPUTS.contains(it));
-    others
-        .into_iter()
-        .flat_map(paths)
-        .for_each(|it| inputs::note(it));
-    outputs
-        .into_iter()
-        .flat_map(paths)
-        .try_for_each(|it| protect_inputs(it))
+    // `pasc trace convert` decides itself whether it may replace its trace.
+    let files = |argument| paths(matches, argument).into_iter().map(canonical);
+    if command == "convert" && files("input").eq(files("output")) {
+        return Ok(());
+    }
+    let mut outputs = Vec::new();
+    for argument in matches.ids() {
+        for path in paths(matches, argument.as_str()) {
+            match role(command, argument.as_str(), matches) {
+                Role::Input => inputs::note(path),
+                Role::Output(kind) => outputs.push((path, Some(kind))),
+                Role::GuardedOutput => outputs.push((path, None)),
+            }
+        }
+    }
+    outputs.into_iter().try_for_each(|(path, kind)| {
+        protect_inputs(path)?;
+        kind.map_or(Ok(()), |kind| kind.protect(path))
+    })
 }

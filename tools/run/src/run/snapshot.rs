@@ -2,14 +2,14 @@
 
 use super::side::Side;
 use pasc_console::exit::{Code, Failed};
+use pasc_console::file_kind::FileKind;
 use pasc_console::output::{Target, protect_inputs};
 use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
 use pasc_snapshots::difference::Style;
 use pasc_snapshots::expected::{
-    Cause, Difference, Exact, FORMAT, Failure, Header, Kind, Loose, Source, Verdict,
+    Cause, Difference, Exact, FORMAT, Failure, Header, Kind, Loose, Source, Verdict, split_checksum,
 };
-use pasc_snapshots::expected::{resembles_snapshot, split_checksum};
 use pasc_traces::{Problem, Whose, inputs};
 use std::cell::RefCell;
 use std::path::Path;
@@ -108,7 +108,7 @@ impl<'a> Snapshot<'a> {
         let mut source = Source::open(path, name)?;
         let header = match source.header().cloned() {
             Ok(header) => header,
-            Err(problem) if may_accept && resembles_snapshot(path) => {
+            Err(problem) if may_accept && FileKind::ExpectedOutputs.protect(path).is_ok() => {
                 Header::salvage(path).map_or(Ok(()), |header| self.check_header(&header))?;
                 self.other_change = Some(format!("is damaged: {problem}"));
                 return Ok(());
@@ -120,6 +120,9 @@ impl<'a> Snapshot<'a> {
             return Err(Failed::usage(format!(
                 "{name}: this is a trace, which `--accept` would overwrite; name a file of expected outputs"
             )));
+        }
+        if may_accept {
+            FileKind::ExpectedOutputs.protect(path)?;
         }
         self.comparison = if header.is_exact() {
             Comparison::Exact(Box::new(Exact::new(source, processes)))

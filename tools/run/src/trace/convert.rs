@@ -7,7 +7,7 @@ use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
-use pasc_traces::{Files, Form, Parser, Problem, Reader, Record, Whose, jsonl};
+use pasc_traces::{Files, Form, Parser, Problem, Reader, Record, Whose};
 use pasc_vm::program::marks::Marks;
 use std::path::Path;
 
@@ -42,17 +42,6 @@ pub fn convert_files(
         .paths
         .iter()
         .all(|input| canonical(input) == canonical(output));
-    if is_foreign
-        && output.is_file()
-        && Form::of_name(output) != Some(Form::Frames)
-        && !jsonl::is_trace(output)
-        && output.metadata().is_ok_and(|found| found.len() > 0)
-    {
-        return Err(Failed::usage(format!(
-            "{} is not a trace, and would be overwritten; choose another output",
-            output.display()
-        )));
-    }
     let mut reader = Reader::open_files(files, vec![whose])?;
     let other = if reader.form() == Form::Jsonl && !is_foreign {
         Form::Frames

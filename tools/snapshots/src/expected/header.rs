@@ -1,7 +1,6 @@
 //! The first line of a file of expected outputs, which has its format and the options of its run.
 
 use super::exact::Kind;
-use super::failure::Failure;
 use pasc_traces::json;
 use serde_json::Value as Json;
 use std::fs::File;
@@ -86,22 +85,6 @@ impl Header {
             _ => headers.into_iter().find(|header| header.format > FORMAT),
         }
     }
-}
-
-/// Whether a damaged file once held expected outputs, to judge by its name or its lines.
-pub fn resembles_snapshot(path: &Path) -> bool {
-    let is_own = |line: Json| {
-        Kind::of(&line).is_some()
-            || Failure::is_in(&line) && line.get("text").is_some()
-            || line.get("crc").is_some()
-    };
-    let is_named = path
-        .file_name()
-        .is_some_and(|name| name.to_string_lossy().contains("expected"));
-    is_named
-        || first_lines(path)
-            .iter()
-            .any(|line| json::parse(line).is_ok_and(is_own))
 }
 
 fn first_lines(path: &Path) -> Vec<String> {

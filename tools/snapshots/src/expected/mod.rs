@@ -12,7 +12,7 @@ mod source;
 
 pub use exact::{Cause, Exact, Kind, Verdict};
 pub use failure::Failure;
-pub use header::{FORMAT, Header, resembles_snapshot};
+pub use header::{FORMAT, Header};
 pub use loose::{Loose, split_checksum};
 pub use report::Difference;
 pub use source::Source;

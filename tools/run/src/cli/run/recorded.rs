@@ -6,8 +6,9 @@ use crate::folder::canonical;
 use crate::process::TimersBy;
 use clap::{Args, Command, Parser};
 use pasc_console::exit::Failed;
+use pasc_console::file_kind::FileKind;
 use pasc_console::report::quoted;
-use pasc_snapshots::expected::{FORMAT, Header, Source, resembles_snapshot};
+use pasc_snapshots::expected::{FORMAT, Header, Source};
 use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
@@ -122,7 +123,7 @@ pub(super) fn header(expected: &Path) -> Result<Header, Failed> {
     let read = Source::open(expected, &name)?.header().cloned();
     read.or_else(|problem| {
         let mut failed = Failed::from(problem);
-        if resembles_snapshot(expected) {
+        if FileKind::ExpectedOutputs.protect(expected).is_ok() {
             failed.text += "\n   = the options of the trace are lost with this line. Restore the file from version control, or give the options \
                             again with `pasc run … --accept`; if the trace needs none, delete the file and accept it anew";
         }
