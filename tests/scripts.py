@@ -24,7 +24,8 @@ SHORT = {
     # On a fresh machine, these first wait for the last release to be built.
     "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2", "tests/services/upgrade.py"],
     "old-data": [
-        "tests/services/slips.py upgrade released_addresses",
+        "tests/services/slips.py upgrade",
+        "tests/services/slips.py released_addresses",
         "tests/services/deploys.py upgrade",
         "tests/services/restores.py released_load",
     ],
@@ -78,6 +79,7 @@ LONG = {
     "damage": ["tests/node/disks.py --rounds 10 --seed 2", "tests/node/storage.py conversion memory"],
     "replicated": [
         "tests/services/members.py --rounds 3 --entries 500000",
+        "tests/services/upgrade.py --release 836a23e",
         "tests/services/upgrade.py --release 7fa589d",
         "tests/services/upgrade.py --release f147907",
         "tests/services/deploys.py stuck",
@@ -90,7 +92,7 @@ LONG = {
     ],
     "older-releases": [
         f"{server}/upgrade.py --seconds 2 --release {commit}"
-        for commit in ("7fa589d", "f147907", "f4d0b75")
+        for commit in ("836a23e", "7fa589d", "f147907", "f4d0b75")
         for server in (ZOOKEEPER, SIMPLEKV)
     ],
     "histories": [f"HISTORY={history} tests/docs/recovery.py" for history in ("grown", "restored")],
@@ -168,6 +170,8 @@ def needed_release(command: str) -> str | None:
     """The release to build before a script starts, because its sandbox has no network."""
     if named := re.search(r"--released? ([0-9a-f]{7})", command):
         return named[1]
+    if "released_addresses" in command:
+        return "836a23e"
     if command in SHORT["old-data"] or "dump_flips.py --released" in command:
         return "7fa589d"
     return released.LAST_RELEASE if "/upgrade.py" in command or "--release" in command else None

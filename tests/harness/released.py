@@ -13,7 +13,7 @@ from typing import NamedTuple
 
 from .sandbox import ROOT
 
-LAST_RELEASE = "836a23e"
+LAST_RELEASE = "736e08d"
 PROFILE, PROFILE_FOLDER = "release", "release"
 
 

@@ -30,7 +30,8 @@ async fn open(program: Program, directory: &Path) -> Durable<PayAll, Reply> {
 
 #[tokio::test]
 async fn a_released_directory_opens_and_keeps_new_work_through_a_rescue() {
-    for release in ["7fa589d", "836a23e"] {
+    // Only the last of these releases has stored the slip that was not acknowledged.
+    for (release, first_slip) in [("7fa589d", 4), ("836a23e", 4), ("736e08d", 3)] {
         let released = root().join("tests/released").join(release);
         let folder = folder(&format!("embedded_{release}"));
         let data = folder.join("data");
@@ -57,7 +58,7 @@ async fn a_released_directory_opens_and_keeps_new_work_through_a_rescue() {
             &folder.join("rescue/n1"),
         )
         .await;
-        for number in 4..=20 {
+        for number in first_slip..=20 {
             assert_eq!(
                 payroll.next_event().await.unwrap().message,
                 Reply::Slip { number }

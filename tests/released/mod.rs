@@ -7,3 +7,4 @@ mod files;
 mod host;
 mod nodes;
 mod paths;
+mod projects;

@@ -12,7 +12,7 @@ import uuid
 
 from harness import argument_parser, free_ports, isolate, serving, verdict, wait_for, wait_until_caught_up
 from harness.entries import FULL
-from harness.released import LAST_RELEASE, release
+from harness.released import release
 from harness.served import CALLERS, Served, exchange, token
 from members import working
 
@@ -208,8 +208,8 @@ def staging(hosts, binary=None):
 
 
 def released_addresses(hosts):
-    """The last release has stored addresses without saying in which cluster. It also takes part while a new member joins."""
-    old = release(LAST_RELEASE).binary
+    """`836a23e` has stored addresses without saying in which cluster. It also takes part while a new member joins."""
+    old = release("836a23e").binary
     staging(hosts, old)
     saved, hosts = hosts.all[5].directory / "original", Hosts()
     first, second, third = (hosts.set(number, range(1, number + 1)) for number in (1, 2, 3))
@@ -480,7 +480,7 @@ def main():
     if "upgrade" in names:
         release("7fa589d")
     if "released_addresses" in names:
-        release(LAST_RELEASE)
+        release("836a23e")
     isolate(needs_namespaces=bool({"last_holder", "unequal_disks"} & set(names)))
     for name in names:
         print(name, flush=True)
