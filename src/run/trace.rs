@@ -5,6 +5,7 @@ use crate::load;
 use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_host::Span;
 use pasc_run::cli::files::FileArgs;
 use pasc_run::cli::mode::{self, ModeName};
 use pasc_run::cli::process::ProcessArgs;
@@ -78,14 +79,19 @@ pub(crate) struct GenerateArgs {
     /// Number of inputs: messages, timers and the start
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     count: u64,
-    /// Average time between two messages, in microseconds [default: 1000, and some long pauses]
-    #[arg(long, value_name = "MICROSECONDS")]
+    /// Average time between two messages, such as `5m`; a bare number is microseconds [default: 1ms, and some long pauses]
+    #[arg(long, value_name = "DURATION", value_parser = micros)]
     every: Option<u64>,
     /// Write only messages with random values, without running the program
     #[arg(long)]
     random: bool,
     #[command(flatten)]
     inputs: InputArgs,
+}
+
+fn micros(text: &str) -> Result<u64, String> {
+    text.parse()
+        .or_else(|_| Span::parse(text).map(|span| span.0))
 }
 
 #[derive(Args)]

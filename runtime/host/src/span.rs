@@ -1,5 +1,6 @@
 //! Times in files: `"150us"`, `"20ms"`, `"3s"`.
 
+use pasc_traces::spelling::times;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use std::fmt;
 
@@ -7,6 +8,7 @@ use std::fmt;
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Span(pub u64);
 
+/// The units that are written. Every earlier release reads them.
 const UNITS: [(&str, u64); 4] = [
     ("us", 1),
     ("ms", 1_000),
@@ -20,21 +22,12 @@ impl Span {
 
     /// Reads a time such as `20ms`. The error is a sentence.
     pub fn parse(text: &str) -> Result<Span, String> {
-        let digits = text
-            .find(|c: char| !c.is_ascii_digit())
-            .unwrap_or(text.len());
-        let (number, unit) = text.split_at(digits);
-        // Hours are read but never written, so that earlier releases can read what this one writes.
-        let mut units = UNITS.iter().chain(&[("h", 3_600_000_000)]);
-        let unit = units.find(|(name, _)| *name == unit.trim());
-        let number: Option<u64> = number.parse().ok();
-        number
-            .zip(unit)
-            .and_then(|(number, (_, factor))| number.checked_mul(*factor))
+        times::span(text.trim())
+            .and_then(|micros| u64::try_from(micros).ok())
             .filter(|micros| *micros < Span::LIMIT)
             .map(Span)
             .ok_or_else(|| {
-                format!("invalid time `{text}`; write a number and one of the units us, ms, s, m and h, as in \"20ms\"")
+                format!("invalid time `{text}`; write a number and one of the units us, ms, s, m, h and d, as in \"20ms\" or \"1h30m\"")
             })
     }
 }
@@ -73,6 +66,11 @@ mod tests {
             ("20ms", 20_000),
             ("3s", 3_000_000),
             ("2m", 120_000_000),
+            ("007 ms ", 7000),
+            ("1.5s", 1_500_000),
+            ("1d1h30m", 91_800_000_000),
+            ("0:01:30", 90_000_000),
+            ("72057594037927935us", Span::LIMIT - 1),
         ] {
             assert_eq!(Span::parse(text), Ok(Span(micros)));
             assert_eq!(Span::parse(&Span(micros).to_string()), Ok(Span(micros)));

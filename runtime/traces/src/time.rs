@@ -1,6 +1,7 @@
 //! Durations and times as people write them.
 
 use crate::numbers::{calendar, confirm};
+use chrono::{NaiveDate, NaiveTime};
 use std::time::{Duration, UNIX_EPOCH};
 
 /// Whether a time of day may leave out its zone, and is then UTC.
@@ -17,7 +18,7 @@ const CYCLE_MICROS: i64 = 5 * 146_097 * 86_400 * 1_000_000;
 /// Reads a duration such as `3d` or `1h30m`, a date or an RFC 3339 time, as microseconds.
 pub(crate) fn micros(text: &str, zone: Zone) -> Result<i64, String> {
     let shown = || crate::brief(text);
-    match duration(text).or_else(|| time(text, zone)) {
+    match span(text).or_else(|| time(text, zone)) {
         Some(micros) => Ok(micros),
         None if time(text, Zone::Optional).is_some() => Err(format!(
             "the time `{}` has no zone; add `Z` for UTC, or an offset such as `+02:00`",
@@ -28,6 +29,17 @@ pub(crate) fn micros(text: &str, zone: Zone) -> Result<i64, String> {
             shown()
         )),
     }
+}
+
+/// Reads a length of time such as `1h30m` or `26:00:05`. Options, parameters, settings and records all go through this function.
+pub fn span(text: &str) -> Option<i64> {
+    let Some((hours, rest)) = text.split_once(':') else {
+        return duration(text);
+    };
+    let hours: u16 = hours.parse().ok()?;
+    let rest = NaiveTime::parse_from_str(&format!("0:{rest}"), "%H:%M:%S%.f").ok()?;
+    let rest = NaiveDate::default().and_time(rest).and_utc();
+    Some(i64::from(hours) * 3_600_000_000 + rest.timestamp_micros())
 }
 
 pub(crate) fn duration(text: &str) -> Option<i64> {
@@ -47,7 +59,13 @@ pub(crate) fn duration(text: &str) -> Option<i64> {
         if unit == rest.len() && rest.len() < size.len() {
             return None;
         }
-        let length = humantime::parse_duration(term).ok()?;
+        let length = match humantime::parse_duration(term) {
+            // humantime counts small units in nanoseconds, which end after 584 years.
+            Err(humantime::DurationError::NumberOverflow) => {
+                Duration::from_micros(calendar::term_micros(term)?.try_into().ok()?)
+            }
+            length => length.ok()?,
+        };
         confirm(
             calendar::term_micros(term)
                 .is_none_or(|micros| length == Duration::from_micros(micros.cast_unsigned())),

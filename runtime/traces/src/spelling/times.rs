@@ -5,6 +5,7 @@
 use super::numbers::{split_digits, write_decimal};
 use super::{Spelling, Unreadable};
 use crate::numbers::{calendar, confirm, push_int};
+pub use crate::time::span;
 use chrono::format::{self, Parsed, StrftimeItems};
 use chrono::{DateTime, Datelike, Month, NaiveDate, NaiveTime, SecondsFormat, Weekday};
 
@@ -67,16 +68,6 @@ pub fn time(text: &str, spelling: &Spelling) -> Result<Time, Unreadable> {
     };
     let micros = instant(date, written.clock.unwrap_or_default(), offset);
     Ok(Time { micros, order })
-}
-
-/// Reads a length of time such as `1h30m` or `26:00:05`.
-pub fn span(text: &str) -> Option<i64> {
-    let Some((hours, rest)) = text.split_once(':') else {
-        return crate::time::duration(text);
-    };
-    let hours: u16 = hours.parse().ok()?;
-    let rest = NaiveTime::parse_from_str(&format!("0:{rest}"), "%H:%M:%S%.f").ok()?;
-    Some(i64::from(hours) * 3600 * SECOND + instant(NaiveDate::default(), rest, 0))
 }
 
 /// Reads an offset from UTC such as `+01:00`, in seconds.
