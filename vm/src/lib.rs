@@ -39,6 +39,9 @@ mod storage;
 
 pub mod process;
 
+#[doc(hidden)]
+pub mod mirror;
+
 #[cfg(pasc_probe)]
 pub mod probe;
 

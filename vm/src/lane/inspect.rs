@@ -18,7 +18,7 @@ use crate::values::host::{self, reading_fuel};
 use crate::values::map::{self, MapType};
 
 /// What is needed to read the state outside handlers, with enough fuel.
-fn reader<'a, R: Role>(
+pub(crate) fn reader<'a, R: Role>(
     lane: &'a mut Lane,
     [own, other]: [&'a StateCopy; 2],
 ) -> (&'a Program, &'a mut Memory<'a, R>) {

@@ -31,7 +31,8 @@ impl Site {
 
 impl Debug {
     /// The inlined calls around a position, the innermost first; see [`Debug::spans`].
-    pub(crate) fn inlined_calls(&self, position: u32) -> &[CodeSpan] {
+    #[doc(hidden)]
+    pub fn inlined_calls(&self, position: u32) -> &[CodeSpan] {
         let after = self.spans.partition_point(|span| span.position <= position);
         let groups = self.spans[..after].chunk_by(|a, b| a.position == b.position);
         let calls = groups.rev().find_map(|group| group.get(1..group.len() - 1));

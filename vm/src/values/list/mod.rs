@@ -44,7 +44,7 @@ impl<'t> ListType<'t> {
     }
 
     /// The words of an element; at least one, so that elements have addresses of their own.
-    fn stride(self) -> u64 {
+    pub(crate) fn stride(self) -> u64 {
         u64::from(self.types.width(self.element)).max(1)
     }
 }

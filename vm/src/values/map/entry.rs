@@ -70,7 +70,7 @@ impl<'t> MapType<'t> {
         at(self.key_of(entry), u64::from(self.key_words))
     }
 
-    pub(super) fn entry_words(self) -> u64 {
+    pub(crate) fn entry_words(self) -> u64 {
         self.value_of(0) + u64::from(self.value_words)
     }
 }
