@@ -5,6 +5,7 @@ use pasc_console::report::record;
 use pasc_console::review::Review;
 use pasc_run::cli::run::SavedTrace;
 use pasc_run::commands::listing::review_one;
+use pasc_snapshots::expected::Format;
 use pasc_snapshots::listing::{self, Extension};
 use std::path::{MAIN_SEPARATOR, Path};
 
@@ -42,7 +43,7 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
     })
 }
 
-/// The listing of a program, without the header that its file would have.
+/// The listing of a program with the library's code, without the header that its file would have.
 pub fn listing_of(folder: &str, program: &str) -> Result<String, String> {
     let program = quietly(folder, || {
         pasc_run::load::without_debug(&Path::new(folder).join(program))
@@ -55,7 +56,7 @@ pub fn listing_of(folder: &str, program: &str) -> Result<String, String> {
         .to_owned())
 }
 
-/// What `--accept` would write for a run with these options, without the first line.
+/// The expected outputs of a run with these options, in format 2 and without the first line.
 pub fn outputs_of(
     folder: &str,
     program: &str,
@@ -72,7 +73,7 @@ pub fn outputs_of(
             trace,
             expected,
         }
-        .transcript(&options)
+        .transcript(&options, Format::Plain)
     })
 }
 

@@ -15,7 +15,7 @@
 //! Paths are those of the package that holds the test. The macros run what `pasc test` runs for a listing or a trace. With
 //! `PASC_ACCEPT=1` in the environment, they save the changes instead of failing.
 //!
-//! [`listing!`] and [`outputs!`] return the same texts, for a snapshot library such as insta.
+//! [`listing!`] and [`outputs!`] return such texts for a snapshot library such as insta. They keep their formats in all releases.
 
 mod checks;
 pub mod difference;

@@ -5,8 +5,8 @@ use pasc_snapshots::listing;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 
-/// The version of the text below the header.
-pub const FORMAT: u32 = listing::FORMAT;
+/// The version of the text that [`file()`] writes. It shows the code of the library's functions too.
+pub const FORMAT: u32 = listing::FULL_FORMAT;
 
 /// How the name of a listing ends.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

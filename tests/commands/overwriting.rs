@@ -112,10 +112,10 @@ fn an_output_replaces_only_an_empty_file_or_its_own_kind() {
         "profile counter.pasc --trace trace.jsonl --flame ",
         "inject counter.pasc --trace trace.jsonl --samples 5 --json ",
         "inject counter.pasc --trace trace.jsonl --samples 5 --html ",
-        "sim one.toml --seed 1 --json ",
-        "sim one.toml --seed 1 --log ",
-        "sim one.toml --seed 1 --chart ",
-        "sim one.toml --seed 1 --record one=",
+        "sim one.toml --seed 1 --for 1s --json ",
+        "sim one.toml --seed 1 --for 1s --log ",
+        "sim one.toml --seed 1 --for 1s --chart ",
+        "sim one.toml --seed 1 --for 1s --record one=",
     ] {
         for (name, text) in OTHERS {
             let path = file(&folder, name, text);

@@ -162,7 +162,7 @@ fn a_project_runs_each_trace_with_its_recorded_options() {
     let saved = read(&folder, "traces/large.expected.jsonl");
     assert_has(
         &saved,
-        r#"{"format": 2, "options": ["--param=limit=501", "--process=other=../echo.pasc"]}"#,
+        r#"{"format": 3, "options": ["--param=limit=501", "--process=other=../echo.pasc"]}"#,
     );
     expect(&folder, "test --accept", 0);
     assert_eq!(read(&folder, "traces/large.expected.jsonl"), saved);

@@ -16,9 +16,13 @@ pub mod frames;
 pub mod inputs;
 #[doc(hidden)]
 pub mod intake;
+#[doc(hidden)]
+pub mod invisible;
 pub mod json;
 pub mod jsonl;
 mod line;
+#[doc(hidden)]
+pub mod literal;
 pub mod near;
 #[doc(hidden)]
 pub mod numbers;

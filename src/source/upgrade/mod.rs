@@ -118,7 +118,7 @@ fn rehearse(source: &Source, path: &Path, args: &UpgradeArgs) -> Result<Code, Fa
         .filter(|it| args.param.iter().all(|given| given.0 != it.0))
     {
         if let Some(param) = program.params.iter().find(|it| it.name == *name) {
-            let value = value.display(&program.types, param.ty);
+            let value = pasc_traces::literal::literal(&program.types, param.ty, value);
             print(format!(
                 "the parameter `{name}` is {value}, as in the service\n"
             ))?;

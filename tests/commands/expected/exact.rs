@@ -86,7 +86,7 @@ fn an_output_cannot_move_to_another_input() {
     project.edit("log.push", &timer("2h"));
     assert_has(
         &project.expect(RUN, 1),
-        "event.at: expected 3600000000, got 7200000000",
+        "event.at: expected \"1h\", got \"2h\"",
     );
 }
 

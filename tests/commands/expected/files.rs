@@ -89,7 +89,7 @@ fn accepting_asks_for_options_that_are_lost() {
 #[test]
 fn accepting_spares_a_newer_format_and_a_file_of_another_kind() {
     let (project, _) = accepted("files_newer");
-    let newer = "{\"format\": 3, \"options\": [\"--unknown\"]}\n";
+    let newer = "{\"format\": 99, \"options\": [\"--unknown\"]}\n";
     project.write("expected.jsonl", newer);
     for command in [
         RUN,

@@ -1,10 +1,12 @@
 //! Exact files of expected outputs, traces and listings as named tests, and the way from a difference to its cause.
 
 mod causes;
+mod changes;
 mod edits;
 mod exact;
 mod files;
 mod named;
+mod values;
 
 use crate::common::{Ran, command, file, folder};
 use std::path::PathBuf;

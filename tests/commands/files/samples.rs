@@ -41,10 +41,7 @@ fn the_declarations_fit_the_whole_table() {
     ];
     let project = project("sample_table", &table, "--as Payment", &fields);
     assert_eq!(project.text("trace.csv").lines().count(), 6);
-    assert_has(
-        &project.text("expected.jsonl"),
-        "\"amount\": {\"whole\": 1250, \"fraction\": 0}",
-    );
+    assert_has(&project.text("expected.jsonl"), "\"amount\": \"1250\"");
     project.must("fmt --check");
 
     std::fs::create_dir(project.0.join("traces")).unwrap();

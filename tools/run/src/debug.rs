@@ -1,7 +1,7 @@
 //! Prints the values of `debug` statements.
 
-use crate::literal::literal;
 use pasc_console::report::{count, say};
+use pasc_traces::literal::literal;
 use pasc_vm::extension::observer::{Shown, Values};
 use pasc_vm::program::debugging::Site;
 use pasc_vm::wire;

@@ -17,7 +17,6 @@ pub mod debug;
 pub mod explore;
 #[doc(hidden)]
 pub mod folder;
-mod literal;
 #[doc(hidden)]
 pub mod load;
 mod message;

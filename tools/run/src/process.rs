@@ -7,6 +7,7 @@ use pasc_host::timers::Timers;
 use pasc_host::trace::{Host, Origin, Outcome, start_before};
 use pasc_traces::{Reader, Record, Whose, jsonl};
 use pasc_vm::limits::Limits;
+use pasc_vm::mirror::{Difference, Mirror};
 use pasc_vm::process::{Batch, End, Owner};
 use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
@@ -142,7 +143,7 @@ pub(crate) trait Process<'p> {
     /// What the last input or probe has used of the limit.
     fn instructions_used(&mut self) -> u64;
     fn set_limits(&mut self, limits: &Limits);
-    fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure>;
+    fn update_mirror(&mut self, mirror: &mut Mirror) -> Result<Vec<Difference>, Failure>;
 }
 
 impl<'p, M: Mode> Process<'p> for Host<'p, M> {
@@ -235,8 +236,8 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
         self.process.set_limits(limits);
     }
 
-    fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
-        self.process.variable(name)
+    fn update_mirror(&mut self, mirror: &mut Mirror) -> Result<Vec<Difference>, Failure> {
+        mirror.update(&mut self.process)
     }
 }
 
@@ -271,7 +272,7 @@ impl<'p> dyn Process<'p> + 'p {
         let program = self.whose().program;
         let fields = program.types.fields(program.state_record);
         let lines = fields.iter().zip(values).map(|(field, value)| {
-            let value = value.display(&program.types, field.ty);
+            let value = pasc_traces::literal::literal(&program.types, field.ty, &value);
             format!("   | {} = {value}", field.name)
         });
         Ok(lines.collect::<Vec<_>>().join("\n"))

@@ -1,6 +1,7 @@
 //! The state as people see it: by paths such as `accounts["ann"].cents`, which a program would write too.
 
-use crate::literal::literal;
+use pasc_snapshots::expected::Format;
+use pasc_traces::literal::{is_one_word, literal, readable, source};
 use pasc_traces::{Whose, json};
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use pasc_vm::{Program, Value};
@@ -17,6 +18,7 @@ pub(crate) const TIMER: &str = "timer ";
 
 /// A variable, or a timer that is set.
 struct Part<'v> {
+    /// As source code.
     path: String,
     ty: TypeId,
     value: &'v Value,
@@ -41,7 +43,7 @@ fn variables<'a>(program: &'a Program, state: &'a Value) -> BTreeMap<&'a str, Ve
             ) if is_timer => {
                 let deadline = |(key_value, value): &'a (Value, Value)| {
                     Some(Part {
-                        path: timer_name(&field.name, types, *key, key_value),
+                        path: timer_source(&field.name, types, *key, key_value),
                         ty: types.fields(*setting).first()?.ty,
                         value: items(value).first()?,
                     })
@@ -61,14 +63,18 @@ fn variables<'a>(program: &'a Program, state: &'a Value) -> BTreeMap<&'a str, Ve
 
 /// `expiry(7)`, or only the name if the timer has no key.
 pub(crate) fn timer_name(name: &str, types: &TypeTable, ty: TypeId, key: &Value) -> String {
+    readable(&timer_source(name, types, ty, key))
+}
+
+fn timer_source(name: &str, types: &TypeTable, ty: TypeId, key: &Value) -> String {
     match key {
         Value::Record(fields) if fields.is_empty() => name.to_owned(),
-        Value::Tuple(_) => format!("{name}{}", literal(types, ty, key)),
-        _ => format!("{name}({})", literal(types, ty, key)),
+        Value::Tuple(_) => format!("{name}{}", source(types, ty, key)),
+        _ => format!("{name}({})", source(types, ty, key)),
     }
 }
 
-fn items(value: &Value) -> &[Value] {
+pub(crate) fn items(value: &Value) -> &[Value] {
     match value {
         Value::Record(items) | Value::Tuple(items) | Value::List(items) | Value::Set(items) => {
             items
@@ -78,10 +84,16 @@ fn items(value: &Value) -> &[Value] {
 }
 
 /// The lines of a final state in a snapshot. Each entry of a collection has its own line, so that a difference names it.
-pub(crate) fn snapshot_lines(whose: Whose, state: &Value, names_process: bool) -> String {
+pub(crate) fn snapshot_lines(
+    whose: Whose,
+    state: &Value,
+    names_process: bool,
+    format: Format,
+) -> String {
     let mut writer = Writer {
         types: &whose.program.types,
         process: names_process.then_some(whose.own),
+        format,
         out: String::new(),
     };
     let mut all = String::new();
@@ -105,6 +117,7 @@ pub(crate) fn snapshot_lines(whose: Whose, state: &Value, names_process: bool) -
 struct Writer<'a> {
     types: &'a TypeTable,
     process: Option<&'a str>,
+    format: Format,
     out: String,
 }
 
@@ -117,7 +130,7 @@ impl Writer<'_> {
                 Value::Map(entries),
             ) if !entries.is_empty() => {
                 for (key_value, entry) in entries {
-                    let path = format!("{path}[{}]", literal(types, *key, key_value));
+                    let path = format!("{path}[{}]", source(types, *key, key_value));
                     self.line(&path, "value", &self.json(*value, entry));
                 }
             }
@@ -141,13 +154,13 @@ impl Writer<'_> {
 
     fn json(&self, ty: TypeId, value: &Value) -> String {
         let mut text = String::new();
-        json::write(self.types, ty, value, &mut text);
+        json::write_as(self.format.style(), self.types, ty, value, &mut text);
         text
     }
 
     fn line(&mut self, path: &str, key: &str, value: &str) {
         self.out += "{\"state\": ";
-        json::quote(path, &mut self.out);
+        json::quote(&self.format.path(path), &mut self.out);
         if let Some(process) = self.process {
             self.out += ", \"process\": ";
             json::quote(process, &mut self.out);
@@ -160,6 +173,16 @@ impl Writer<'_> {
 pub(crate) struct Change {
     pub(crate) path: String,
     values: [Option<String>; 2],
+}
+
+impl Change {
+    /// An element has joined or left a set.
+    pub(crate) fn of_member(element: &str, set: &str, is_in: [bool; 2]) -> Change {
+        Change {
+            path: format!("{element} in {set}"),
+            values: is_in.map(|is_in| Some(is_in.to_string())),
+        }
+    }
 }
 
 impl std::fmt::Display for Change {
@@ -175,7 +198,8 @@ impl std::fmt::Display for Change {
 /// The innermost parts in which two states differ.
 pub(crate) fn changes(program: &Program, states: [&Value; 2]) -> Vec<Change> {
     let [old, new] = states.map(|state| variables(program, state).into_values().flatten());
-    let [old, new] = [old, new].map(|parts| parts.map(|part| (part.path, (part.ty, part.value))));
+    let [old, new] =
+        [old, new].map(|parts| parts.map(|part| (readable(&part.path), (part.ty, part.value))));
     let mut found = Vec::new();
     for (path, [old, new]) in merged(old, new) {
         if let Some((ty, _)) = old.or(new) {
@@ -233,9 +257,7 @@ pub(crate) fn compare(
 ) {
     match (types.get(ty), values) {
         (_, [old, new]) if old == new => {}
-        (Some(Type::Record { fields, .. }), [Some(old), Some(new)])
-            if !types.get(ty).is_some_and(|ty| json::is_decimal(types, ty)) =>
-        {
+        (Some(Type::Record { fields, .. }), [Some(old), Some(new)]) if !is_one_word(types, ty) => {
             for (field, (old, new)) in fields.iter().zip(items(old).iter().zip(items(new))) {
                 compare(
                     types,
@@ -271,30 +293,46 @@ pub(crate) fn compare(
             let changed = merged(old, new)
                 .into_iter()
                 .filter(|(_, [old, new])| old != new);
-            found.extend(changed.map(|(item, sides)| Change {
-                path: format!("{} in {path}", literal(types, *element, item)),
-                values: sides.map(|side| Some(side.is_some().to_string())),
+            found.extend(changed.map(|(item, sides)| {
+                Change::of_member(
+                    &literal(types, *element, item),
+                    &path,
+                    sides.map(|side| side.is_some()),
+                )
             }));
         }
         (Some(Type::List { element }), [Some(old), Some(new)]) => {
-            let start = common_start(items(old), items(new));
-            let [old, new] = differing(items(old), items(new));
-            for index in
-                (0..old.len().max(new.len())).filter(|index| old.get(*index) != new.get(*index))
-            {
-                compare(
-                    types,
-                    *element,
-                    format!("{path}[{}]", start + index),
-                    [old.get(index), new.get(index)],
-                    found,
-                );
-            }
+            compare_slices(types, *element, &path, 0, [items(old), items(new)], found);
         }
         _ => found.push(Change {
             path,
             values: values.map(|value| Some(literal(types, ty, value?))),
         }),
+    }
+}
+
+/// Like [`compare`], for the elements of a list from the index `first` on.
+pub(crate) fn compare_slices(
+    types: &TypeTable,
+    element: TypeId,
+    path: &str,
+    first: usize,
+    [old, new]: [&[Value]; 2],
+    found: &mut Vec<Change>,
+) {
+    let start = first + common_start(old, new);
+    let [old, new] = differing(old, new);
+    for index in 0..old.len().max(new.len()) {
+        let values = [old.get(index), new.get(index)];
+        if values[0] != values[1] {
+            compare(
+                types,
+                element,
+                format!("{path}[{}]", start + index),
+                values,
+                found,
+            );
+        }
     }
 }
 

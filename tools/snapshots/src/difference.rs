@@ -4,7 +4,8 @@
 //! them; where a JSON object stands in place of another, also the fields that differ.
 
 use crate::align::{Hunk, align};
-use pasc_traces::{brief, json};
+use pasc_traces::{brief, invisible, json};
+use pasc_vm::program::decimal::Decimal;
 use serde_json::Value as Json;
 use std::fmt::Write;
 
@@ -54,8 +55,8 @@ impl Style {
 
     pub(crate) fn fit(self, text: &str) -> String {
         match self.is_full {
-            Some(true) => text.to_owned(),
-            _ => brief(text),
+            Some(true) => invisible::escaped(text),
+            _ => invisible::escaped(&brief(text)),
         }
     }
 
@@ -168,7 +169,7 @@ fn fields(expected: &str, got: &str, out: &mut String) {
             let _ = writeln!(out, "        = and {} more", found.len() - MAX_FIELDS);
             break;
         }
-        let _ = writeln!(out, "        = {}", brief(text));
+        let _ = writeln!(out, "        = {}", invisible::escaped(&brief(text)));
     }
 }
 
@@ -179,6 +180,10 @@ fn compare(expected: &Json, got: &Json, place: String, found: &mut Vec<(String, 
         _ => format!("{place}.{key}"),
     };
     match (expected, got) {
+        _ if let Some((expected, got)) = decimal(expected).zip(decimal(got)) => {
+            let text = format!("{place}: expected {expected}, got {got}");
+            found.extend((expected != got).then_some((place, text)));
+        }
         (Json::Object(left), Json::Object(right)) => {
             for (key, expected) in left {
                 match right.get(key) {
@@ -202,6 +207,15 @@ fn compare(expected: &Json, got: &Json, place: String, found: &mut Vec<(String, 
         }
         _ => {}
     }
+}
+
+/// A `Decimal` as traces and earlier snapshots have it.
+fn decimal(value: &Json) -> Option<Decimal> {
+    let fields = value.as_object().filter(|fields| fields.len() == 2)?;
+    Decimal::from_fields(
+        fields.get("whole")?.as_i64()?,
+        fields.get("fraction")?.as_i64()?,
+    )
 }
 
 #[cfg(test)]

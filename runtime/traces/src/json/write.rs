@@ -38,6 +38,8 @@ pub enum Style {
     /// Like `Readable`, but a `Date` is `"2030-01-31"`, and [`Durations::Auto`] writes a length of time as `"1h30m"`. An invalid
     /// `Date` or `Decimal` stays a record, so two values of one type never look the same.
     People(Durations),
+    /// Like [`Style::PEOPLE`], but a `Decimal` is in quotes, so that no parser rounds it.
+    Snapshot,
 }
 
 impl Style {
@@ -51,9 +53,21 @@ impl Style {
         }
     }
 
+    fn is_for_people(self) -> bool {
+        matches!(self, Style::People(_) | Style::Snapshot)
+    }
+
+    fn durations(self) -> Option<Durations> {
+        match self {
+            Style::Readable(durations) | Style::People(durations) => Some(durations),
+            Style::Snapshot => Some(Durations::Auto),
+            Style::Plain | Style::QuotedIntegers | Style::Portable => None,
+        }
+    }
+
     fn quotes(self, int: i64) -> bool {
         match self {
-            Style::Plain | Style::Readable(_) | Style::People(_) => false,
+            Style::Plain | Style::Readable(_) | Style::People(_) | Style::Snapshot => false,
             Style::QuotedIntegers => true,
             Style::Portable => int.unsigned_abs() > MAX_EXACT_INTEGER,
         }
@@ -75,7 +89,7 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
     };
     // A simple value says itself what it is, and callers may rely on that.
     match value {
-        Value::Duration(_) if matches!(style, Style::People(_)) => writer.value_of(&Type::Duration),
+        Value::Duration(_) if style.is_for_people() => writer.value_of(&Type::Duration),
         Value::Int(_) | Value::Duration(_) => writer.value_of(&Type::Int),
         Value::Float(_) => writer.value_of(&Type::Float),
         Value::Bool(_) => writer.value_of(&Type::Bool),
@@ -136,7 +150,7 @@ impl<'a> Writer<'a> {
     }
 
     fn value_of(&mut self, ty: &'a Type) -> Option<()> {
-        if let Style::Readable(durations) | Style::People(durations) = self.style
+        if let Some(durations) = self.style.durations()
             && self.readable(ty, durations).is_some()
         {
             return Some(());
@@ -218,7 +232,7 @@ impl<'a> Writer<'a> {
             Type::Duration if durations != Durations::Micros => {
                 let micros = input.int()?;
                 self.out.push('"');
-                if self.style == Style::PEOPLE {
+                if matches!(self.style, Style::PEOPLE | Style::Snapshot) {
                     times::write_for_people(micros, self.out);
                 } else {
                     times::write(micros, durations, self.out);
@@ -226,13 +240,14 @@ impl<'a> Writer<'a> {
                 self.out.push('"');
             }
             Type::Record { .. } if is_decimal(self.types, ty) => {
+                if self.style == Style::Snapshot {
+                    return self.quoted_decimal();
+                }
                 let start = self.out.len();
                 write_decimal(input.int()?, input.int()?, self.out)?;
                 self.places.pad(start, self.out);
             }
-            Type::Record { .. }
-                if matches!(self.style, Style::People(_)) && is_date(self.types, ty) =>
-            {
+            Type::Record { .. } if self.style.is_for_people() && is_date(self.types, ty) => {
                 let date = dates::valid([input.int()?, input.int()?, input.int()?])?;
                 self.word(true, |out| dates::write(date, out));
             }

@@ -3,7 +3,7 @@
 
 use crate::commands::folders::Found;
 use crate::folder::programs_among;
-use clap::Args;
+use clap::{Args, ValueEnum};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::replace_file;
 use pasc_console::report::{coloured, count, say};
@@ -25,6 +25,17 @@ pub struct ListingArgs {
     /// Show each difference in full, however long
     #[arg(long)]
     full: bool,
+    /// How to save the functions of the library [default: as the listing has them, or else `digests`]
+    #[arg(long, value_enum, value_name = "FORM", requires = "accept")]
+    library: Option<Library>,
+}
+
+#[derive(Clone, Copy, ValueEnum)]
+enum Library {
+    /// One line for each function
+    Digests,
+    /// All their instructions
+    Code,
 }
 
 /// A listing file, and what is to be checked about it.
@@ -57,7 +68,7 @@ pub fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed>
     let mut tally = Tally::default();
     let mut code = Code::Done;
     for listing in find(&args.folder, extension)? {
-        if let Err(failed) = listing.review(&review, &mut tally) {
+        if let Err(failed) = listing.review_as(args.library, &review, &mut tally) {
             code = code.max(failed.report());
         }
     }
@@ -128,8 +139,17 @@ impl Listing {
     }
 
     pub(crate) fn review(&self, review: &Review, tally: &mut Tally) -> Result<(), Failed> {
+        self.review_as(None, review, tally)
+    }
+
+    fn review_as(
+        &self,
+        library: Option<Library>,
+        review: &Review,
+        tally: &mut Tally,
+    ) -> Result<(), Failed> {
         match &self.subject {
-            Subject::Program(program) => compare(program, &self.file, review, tally),
+            Subject::Program(program) => compare(program, &self.file, library, review, tally),
             Subject::Gone => remove(&self.file, "its program is gone", review)
                 .inspect_err(|_| tally.differing += 1),
             Subject::NoProgram => match remove(&self.file, "only programs have listings", review) {
@@ -176,7 +196,13 @@ pub(crate) fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
 }
 
 /// Compares or accepts the listing of a program.
-fn compare(path: &Path, kept: &Path, review: &Review, tally: &mut Tally) -> Result<(), Failed> {
+fn compare(
+    path: &Path,
+    kept: &Path,
+    library: Option<Library>,
+    review: &Review,
+    tally: &mut Tally,
+) -> Result<(), Failed> {
     let program = crate::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
     let now = listing::text(&program);
     let shown = path.display();
@@ -187,11 +213,8 @@ fn compare(path: &Path, kept: &Path, review: &Review, tally: &mut Tally) -> Resu
         Err(error) if error.kind() == std::io::ErrorKind::InvalidData => Some(String::new()),
         Err(error) => return Err(Failed::read(kept.display(), &error)),
     };
-    if let Some(format) = old
-        .as_deref()
-        .and_then(listing::format)
-        .filter(|format| *format > listing::FORMAT)
-    {
+    let old_format = old.as_deref().and_then(listing::format);
+    if let Some(format) = old_format.filter(|format| *format > listing::FORMAT) {
         tally.differing += 1;
         let text = format!(
             "{shown}: its format is {format}, and this version of pasc writes {}; use a newer pasc",
@@ -200,15 +223,18 @@ fn compare(path: &Path, kept: &Path, review: &Review, tally: &mut Tally) -> Resu
         return Err(Failed::new(Code::Found, text));
     }
     let style = Style::of_command(coloured(), review.is_full);
-    let is_outdated =
-        review.may_accept() && old.as_deref().and_then(listing::format) != Some(listing::FORMAT);
+    let format = match (library, old_format) {
+        (Some(Library::Code), _) | (None, Some(..=listing::FULL_FORMAT)) => listing::FULL_FORMAT,
+        _ => listing::FORMAT,
+    };
+    let is_outdated = review.may_accept() && old_format != Some(format);
     let (problem, lines) = match old
         .as_ref()
         .map(|old| listing::compare_in(style, old, &now))
     {
         None => ("no listing yet".to_owned(), String::new()),
         Some(Ok(None)) if is_outdated => (
-            format!("listing converted to format {}", listing::FORMAT),
+            format!("listing converted to format {format}"),
             String::new(),
         ),
         Some(Ok(None)) => {
@@ -226,7 +252,8 @@ fn compare(path: &Path, kept: &Path, review: &Review, tally: &mut Tally) -> Resu
     review
         .accept(change)
         .inspect_err(|_| tally.differing += 1)?;
-    let file = listing::file(
+    let file = listing::file_in(
+        format,
         &path.file_name().unwrap_or_default().to_string_lossy(),
         &now,
     );

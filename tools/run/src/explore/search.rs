@@ -4,11 +4,11 @@ use super::inputs::{Inputs, choose};
 use super::memory::Memory;
 use super::shrink::shrink;
 use super::trial::{Effect, Input, Saved, Stop, Trial};
-use crate::literal::{self, literal};
 use crate::process::Subject;
 use crate::trace::generate;
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::jsonl;
+use pasc_traces::literal;
 use pasc_vm::error::RuntimeError;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::program::{HandlerId, MessageId};
@@ -331,7 +331,7 @@ impl Violation {
     ) -> String {
         let settings = program.params.iter().filter_map(|param| {
             let (name, value) = options.params.iter().rfind(|it| it.0 == param.name)?;
-            let value = literal(&program.types, param.ty, value);
+            let value = literal::source(&program.types, param.ty, value);
             Some(if value.ends_with('}') {
                 format!("{name} = ({value})")
             } else {
@@ -346,7 +346,7 @@ impl Violation {
             Input::Start => "    start\n".to_owned(),
             Input::Send(it) => format!(
                 "    send {} from {}\n",
-                literal(&program.types, it.ty, &it.value),
+                literal::source(&program.types, it.ty, &it.value),
                 literal::text(&it.from)
             ),
             Input::Advance(micros) => {

@@ -167,8 +167,9 @@ pub(crate) fn watching(path: &Path, build: Build, expression: &str) -> Result<Pr
     // The program's own errors come first.
     runnable(path, build)?;
     let text = format!(
-        "{}\ninvariant \"{WATCH}\" {{\ndebug(({expression}))\ntrue\n}}\n",
-        source.text
+        "{}\ninvariant \"{WATCH}\" {{\ndebug(({}))\ntrue\n}}\n",
+        source.text,
+        pasc_traces::literal::source_of(expression)
     );
     let source = SourceFile::new(&source.name, text).with_modules(source.modules);
     let extras = Extras {

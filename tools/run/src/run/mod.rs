@@ -21,7 +21,7 @@ pub(crate) use inspect::{Question, Selector};
 pub(crate) use printer::{Format, Printing};
 pub(crate) use settings::{Job, Plan};
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
-pub(crate) use snapshot::Snapshots;
+pub(crate) use snapshot::{Snapshots, Transcript};
 pub(crate) use world::confirm_success;
 
 use crate::process::{Process, Subject, resume};

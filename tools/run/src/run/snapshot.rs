@@ -8,7 +8,8 @@ use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
 use pasc_snapshots::difference::Style;
 use pasc_snapshots::expected::{
-    Cause, Difference, Exact, FORMAT, Failure, Header, Kind, Loose, Source, Verdict, split_checksum,
+    Cause, Difference, Exact, FORMAT, Failure, Format, Header, Kind, Loose, Source, Verdict,
+    split_checksum,
 };
 use pasc_traces::{Problem, Whose, inputs};
 use std::cell::RefCell;
@@ -22,7 +23,14 @@ pub(crate) struct Snapshots<'a> {
     /// The command that runs only this trace, if it is not the one that the user has typed.
     pub(crate) command: Option<String>,
     /// Gets the lines instead of the file, which is then not opened.
-    pub(crate) transcript: Option<&'a RefCell<String>>,
+    pub(crate) transcript: Option<&'a RefCell<Transcript>>,
+}
+
+/// The lines of a run, without a header.
+#[derive(Default)]
+pub(crate) struct Transcript {
+    pub(crate) format: Format,
+    pub(crate) text: String,
 }
 
 enum Comparison<'a> {
@@ -37,6 +45,8 @@ pub(super) struct Snapshot<'a> {
     name: String,
     settings: &'a Snapshots<'a>,
     comparison: Comparison<'a>,
+    /// That of the comparison or the transcript. A new file always gets the newest format.
+    format: Format,
     /// Why the file would be written even if the outputs are the same.
     other_change: Option<String>,
     /// The new file, if it may be accepted.
@@ -67,12 +77,14 @@ impl<'a> Snapshot<'a> {
             name: path.display().to_string(),
             settings,
             comparison: Comparison::None,
+            format: Format::Readable,
             other_change: None,
             new: None,
             other_options: None,
             event: None,
         };
-        if settings.transcript.is_some() {
+        if let Some(transcript) = settings.transcript {
+            snapshot.format = transcript.borrow().format;
             return Ok(snapshot);
         }
         if review.may_accept() {
@@ -82,6 +94,7 @@ impl<'a> Snapshot<'a> {
             snapshot.other_change = Some("does not exist yet".to_owned());
             snapshot.comparison = Comparison::Exact(Box::new(Exact::new(
                 Source::empty(&snapshot.name),
+                snapshot.format,
                 processes,
             )));
         } else {
@@ -125,7 +138,8 @@ impl<'a> Snapshot<'a> {
             FileKind::ExpectedOutputs.protect(path)?;
         }
         self.comparison = if header.is_exact() {
-            Comparison::Exact(Box::new(Exact::new(source, processes)))
+            self.format = header.exact_format();
+            Comparison::Exact(Box::new(Exact::new(source, self.format, processes)))
         } else {
             self.other_change = may_accept.then(|| {
                 format!("is not in format {FORMAT}, which also has the inputs and the final state")
@@ -183,7 +197,7 @@ impl<'a> Snapshot<'a> {
 
     fn take_input(&mut self, kind: Kind, line: &str, side: &Side) -> Result<(), Failed> {
         self.event = None;
-        self.write(line)?;
+        let line = &self.write_formatted(|format| Ok(format.line(side.whose(), line)))?;
         self.compare(side, |comparison| match comparison {
             Comparison::Exact(exact) => exact.input(kind, line, side.cause()),
             _ => Ok(()),
@@ -200,7 +214,11 @@ impl<'a> Snapshot<'a> {
         self.begin_effect(side)?;
         // One new output would change the checksums of all later ones.
         let (bare, _) = split_checksum(line);
-        self.write(&bare)?;
+        let bare = if self.is_exact() {
+            self.write_formatted(|format| Ok(format.line(side.whose(), &bare)))?
+        } else {
+            bare
+        };
         self.compare(side, |comparison| match comparison {
             Comparison::Exact(exact) => exact.output(&bare),
             Comparison::Loose(loose, _) => loose.take(line),
@@ -219,22 +237,43 @@ impl<'a> Snapshot<'a> {
         })
     }
 
-    /// Takes a line of the final state.
-    pub(super) fn state(&mut self, line: &str, side: &Side) -> Result<(), Failed> {
-        self.write(line)?;
-        self.compare(side, |comparison| match comparison {
-            Comparison::Exact(exact) => exact.state(line),
-            _ => Ok(()),
-        })
+    /// Takes the lines of the final states, which `lines` writes in any format.
+    pub(super) fn states(
+        &mut self,
+        lines: impl FnMut(Format) -> Result<String, Failed>,
+    ) -> Result<(), Failed> {
+        let lines = self.write_formatted(lines)?;
+        let Comparison::Exact(exact) = &mut self.comparison else {
+            return Ok(());
+        };
+        let compared = lines.lines().try_for_each(|line| exact.state(line));
+        compared.or_else(|problem| self.give_up(problem))
     }
 
     fn write(&mut self, line: &str) -> Result<(), Failed> {
+        self.write_formatted(|_| Ok(line.to_owned())).map(drop)
+    }
+
+    /// Returns the lines in the format of the comparison.
+    fn write_formatted(
+        &mut self,
+        mut lines: impl FnMut(Format) -> Result<String, Failed>,
+    ) -> Result<String, Failed> {
+        let written = |format: Format, lines: &str| {
+            String::from_iter(lines.lines().map(|line| format.written(line) + "\n"))
+        };
+        let compared = lines(self.format)?;
         if let Some(transcript) = self.settings.transcript {
-            transcript.borrow_mut().extend([line, "\n"]);
+            transcript.borrow_mut().text += &written(self.format, &compared);
         }
-        self.new
-            .iter_mut()
-            .try_for_each(|new| new.write(format!("{line}\n").as_bytes()))
+        if let Some(new) = &mut self.new {
+            let newest = match self.format {
+                Format::Readable => &compared,
+                Format::Plain => &lines(Format::Readable)?,
+            };
+            new.write(written(Format::Readable, newest).as_bytes())?;
+        }
+        Ok(compared)
     }
 
     fn compare<T: Default>(

@@ -126,7 +126,7 @@ impl<'a> Runner<'a, '_> {
             {
                 return Ok(());
             }
-            Some(error) => error.to_string(),
+            Some(error) => pasc_traces::literal::error_text(&error),
             None => "none in the step before".to_owned(),
         };
         let code = code.map_or(String::new(), |it| format!(" {}", it.code()));

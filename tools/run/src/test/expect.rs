@@ -1,5 +1,6 @@
 //! What a test expected against what the process sent, field by field.
 
+use pasc_traces::literal::{is_one_word, literal};
 use pasc_vm::frame::Frame;
 use pasc_vm::program::MessageId;
 use pasc_vm::types::{Type, TypeId, TypeTable};
@@ -37,7 +38,7 @@ pub(super) fn shown(program: &Program, wanted: &Wanted) -> String {
         Some(format!(
             "{}: {}",
             field.name,
-            value.display(types, field.ty)
+            literal(types, field.ty, value)
         ))
     });
     let shown: Vec<String> = shown.collect();
@@ -156,7 +157,9 @@ fn differ(
         return;
     }
     match (types.get(ty), wanted, found) {
-        (Some(Type::Record { .. }), Value::Record(left), Value::Record(right)) => {
+        (Some(Type::Record { .. }), Value::Record(left), Value::Record(right))
+            if !is_one_word(types, ty) =>
+        {
             for (field, pair) in types.fields(ty).iter().zip(left.iter().zip(right)) {
                 let place = format!("{place}.{}", field.name);
                 differ(types, field.ty, pair, place, out);
@@ -174,14 +177,14 @@ fn differ(
             Value::Map(left),
             Value::Map(right),
         ) => {
-            let named = |found: &Value| format!("{place}[{}]", found.display(types, *key));
+            let named = |found: &Value| format!("{place}[{}]", literal(types, *key, found));
             for (key, wanted) in left {
                 match right.iter().find(|entry| entry.0 == *key) {
                     Some((_, found)) => differ(types, *value, (wanted, found), named(key), out),
                     None => out.push(format!(
                         "{}: expected {}, got no such key",
                         named(key),
-                        wanted.display(types, *value)
+                        literal(types, *value, wanted)
                     )),
                 }
             }
@@ -189,14 +192,14 @@ fn differ(
                 .iter()
                 .filter(|(key, _)| left.iter().all(|l| l.0 != *key))
             {
-                let found = found.display(types, *value);
+                let found = literal(types, *value, found);
                 out.push(format!("{}: expected no such key, got {found}", named(key)));
             }
         }
         _ => out.push(format!(
             "{place}: expected {}, got {}",
-            wanted.display(types, ty),
-            found.display(types, ty)
+            literal(types, ty, wanted),
+            literal(types, ty, found)
         )),
     }
 }
@@ -206,7 +209,7 @@ pub(super) fn describe(program: &Program, bytes: &[u8]) -> String {
     match (Frame::parse(bytes), decode(program, bytes)) {
         (Ok(frame), Some((message, values))) => {
             let record = program.message_record(message).unwrap_or(TypeId(u32::MAX));
-            let value = Value::Record(values).display(&program.types, record);
+            let value = literal(&program.types, record, &Value::Record(values));
             format!("{value} to {:?}", frame.destination)
         }
         _ => "a message that this program does not know".to_owned(),

@@ -317,11 +317,10 @@ fn start<'p>(
 
 /// A handler or probe that did not come to its end. A runtime error fails the test; a trap is more.
 pub(super) fn broken(failure: Failure) -> (Code, String) {
-    let code = match failure {
-        Failure::Error(_) => Code::Found,
-        Failure::Trap(_) | Failure::Stopped => Code::Trap,
-    };
-    (code, failure.to_string())
+    match failure {
+        Failure::Error(error) => (Code::Found, pasc_traces::literal::error_text(&error)),
+        Failure::Trap(_) | Failure::Stopped => (Code::Trap, failure.to_string()),
+    }
 }
 
 /// The message that a probe sent to its own process, with another sender and receiver.

@@ -2,12 +2,12 @@
 
 use super::errors::Rest;
 use super::runner::{Runner, Stepped, broken};
-use crate::literal::literal;
 use crate::message;
 use pasc_console::exit::Code;
 use pasc_console::report::grouped;
 use pasc_lang::Span;
 use pasc_lang::testing::{Action, Assertion, Assignment, Branch, Operand, ProbeId, Setup, Step};
+use pasc_traces::literal::literal;
 use pasc_vm::Value;
 use pasc_vm::timer::start_input;
 use pasc_vm::types::Type;

@@ -120,7 +120,7 @@ pub fn state_lines(program: &Program, state: &Value) -> String {
     };
     let fields = program.types.fields(program.state_record);
     let lines = fields.iter().zip(values).map(|(field, value)| {
-        let shown = value.display(&program.types, field.ty);
+        let shown = pasc_traces::literal::literal(&program.types, field.ty, value);
         format!("   | {} = {shown}\n", field.name)
     });
     lines.collect()

@@ -6,6 +6,7 @@
 //! While the lines are equal, only the present step is in memory. From the first difference on, both sides are kept.
 
 use super::failure::Failure;
+use super::format::Format;
 use super::report::{self, Difference};
 use super::source::Source;
 use crate::difference::Style;
@@ -74,6 +75,7 @@ pub enum Verdict {
 
 pub struct Exact<'p> {
     source: Source,
+    format: Format,
     processes: Vec<Whose<'p>>,
     /// Both sides, from the last step in which they have agreed.
     expected: Vec<Step>,
@@ -86,9 +88,10 @@ pub struct Exact<'p> {
 }
 
 impl<'p> Exact<'p> {
-    pub fn new(source: Source, processes: Vec<Whose<'p>>) -> Exact<'p> {
+    pub fn new(source: Source, format: Format, processes: Vec<Whose<'p>>) -> Exact<'p> {
         Exact {
             source,
+            format,
             processes,
             expected: Vec::new(),
             got: vec![Step::default()],
@@ -236,11 +239,13 @@ impl<'p> Exact<'p> {
             .filter(|input| input["body"].is_object())
         {
             let receiver = self.processes.iter().find(|whose| input["to"] == whose.own);
-            let body = receiver
-                .or(self.processes.first())
-                .and_then(|whose| jsonl::complete_body(whose.program, input));
-            if let Some(Ok(body)) = body.as_deref().map(json::parse) {
+            if let Some(whose) = receiver.or(self.processes.first())
+                && let Some(body) = jsonl::complete_body(whose.program, input)
+                && let Ok(body) = json::parse(&body)
+            {
                 input["body"] = body;
+                let text = self.format.line(*whose, &text_of(&line));
+                return json::parse(&text).map_or(text, |line| text_of(&line));
             }
         }
         text_of(&line)

@@ -1,6 +1,7 @@
 //! The first line of a file of expected outputs, which has its format and the options of its run.
 
 use super::exact::Kind;
+use super::format::Format;
 use pasc_traces::json;
 use serde_json::Value as Json;
 use std::fs::File;
@@ -8,7 +9,7 @@ use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
 /// The format that this version writes.
-pub const FORMAT: u64 = 2;
+pub const FORMAT: u64 = 3;
 /// The format of files that name none.
 const LOOSE_FORMAT: u64 = 1;
 /// How much of a damaged file is searched for its header.
@@ -32,6 +33,14 @@ impl Default for Header {
 impl Header {
     pub fn is_exact(&self) -> bool {
         self.format > LOOSE_FORMAT
+    }
+
+    pub fn exact_format(&self) -> Format {
+        if self.format < FORMAT {
+            Format::Plain
+        } else {
+            Format::Readable
+        }
     }
 
     /// The header of a new file, without a newline.
@@ -76,7 +85,11 @@ impl Header {
         let objects = Vec::from_iter(lines.iter().filter_map(|line| json::parse(line).ok()));
         let mut headers =
             Vec::from_iter(objects.iter().filter_map(|object| Header::of(object).ok()?));
-        headers.dedup();
+        // Only one side of a conflict may have been saved in the newest format.
+        let is_known = |header: &Header| header.is_exact() && header.format <= FORMAT;
+        headers.dedup_by(|left, right| {
+            left == right || left.options == right.options && is_known(left) && is_known(right)
+        });
         let has_conflict = lines.first()?.starts_with("<<<<<<<");
         let is_loose = objects.iter().all(|object| Kind::of(object).is_none());
         match &headers[..] {

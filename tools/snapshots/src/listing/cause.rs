@@ -3,7 +3,7 @@
 //! A listing shows statements and declarations, but not the value of a constant that became part of an instruction. So a constant is
 //! always among the possible causes.
 
-use super::{SOURCE_MARK, Sections};
+use super::{SOURCE_MARK, Sections, library};
 use std::collections::BTreeSet;
 
 /// A shorter statement, such as `0`, can occur in the library by chance.
@@ -22,7 +22,7 @@ pub(super) fn outside_the_program(kept: &Sections, now: &Sections) -> Option<&'s
             .filter(|title| kept.get(*title) != now.get(*title)),
     );
     let is_code = |title: &&String| {
-        ["on ", "function ", "invariant "]
+        ["on ", "function ", "invariant ", library::TITLE]
             .iter()
             .any(|start| title.starts_with(start))
     };
@@ -32,6 +32,23 @@ pub(super) fn outside_the_program(kept: &Sections, now: &Sections) -> Option<&'s
     let [before, after] = [kept, now]
         .map(|parts| Vec::from_iter(changed.iter().flat_map(|title| statements(parts, title))));
     if before == after {
+        let digests = |parts: &Sections| {
+            let parts = changed
+                .iter()
+                .filter_map(|title| parts.get(*title))
+                .flatten();
+            Vec::from_iter(
+                parts
+                    .flat_map(|part| part.lines())
+                    .filter_map(library::digest_of)
+                    .map(str::to_owned),
+            )
+        };
+        if digests(kept) != digests(now) {
+            return Some(
+                ". Your statements are the same, so the cause is the library, the compiler or the value of a constant",
+            );
+        }
         return Some(
             ". Your statements are the same, so the cause is the compiler or the value of a constant",
         );

@@ -6,7 +6,7 @@ use super::names::{self, Naming};
 use super::shapes::{Inference, Shape, Shapes};
 use super::statements::Statements;
 use super::values::{Flow, Functions};
-use super::{INSTRUCTION_INDENT, SOURCE_MARK, types};
+use super::{library, types};
 use pasc_vm::Program;
 use pasc_vm::instructions::{Instruction, Opcode, OperandValue};
 use pasc_vm::natives::{FIRST_EXTENSION, Native};
@@ -19,7 +19,7 @@ use std::collections::{BTreeMap, BTreeSet};
 /// Prints the code of one program, and notes what that code mentions.
 pub(super) struct Printer<'p> {
     program: &'p Program,
-    source: Statements,
+    pub(super) source: Statements,
     registers: RegisterNames,
     functions: Functions<'p>,
     /// By the position of their code.
@@ -31,11 +31,26 @@ pub(super) struct Printer<'p> {
 }
 
 /// A region after its analysis.
-struct Code {
-    flow: Flow,
+pub(super) struct Code {
+    pub(super) flow: Flow,
     shapes: Shapes,
-    values: Vec<String>,
-    labels: Vec<Option<String>>,
+    pub(super) values: Vec<String>,
+    pub(super) labels: Vec<Option<String>>,
+    pub(super) statements: Vec<Option<usize>>,
+}
+
+/// The lines of a handler or function, with the library's inlined code and without it.
+#[derive(Default, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Part {
+    pub(super) full: Vec<String>,
+    pub(super) short: Vec<String>,
+}
+
+impl Part {
+    fn push(&mut self, line: String) {
+        self.full.push(line.clone());
+        self.short.push(line);
+    }
 }
 
 impl<'p> Printer<'p> {
@@ -54,13 +69,12 @@ impl<'p> Printer<'p> {
             mentioned_constants: BTreeSet::new(),
         };
         let names = Vec::from_iter(names.iter().map(String::as_str));
-        let names = ranked(&names, |index| printer.function(&functions[index]));
+        let names = ranked(&names, |index| printer.function(&functions[index]).full);
         printer.function_names = starts().zip(names).collect();
         printer
     }
 
-    /// The lines below a handler's title.
-    pub(super) fn handler(&mut self, handler: &Handler) -> Vec<String> {
+    pub(super) fn handler(&mut self, title: String, handler: &Handler) -> Part {
         let program = self.program;
         let message = match handler.kind {
             HandlerKind::Message(message) => program.message_record(message),
@@ -70,16 +84,17 @@ impl<'p> Printer<'p> {
             HandlerKind::Upgrade => program.lifetime.old,
             _ => None,
         };
-        let mut lines = Vec::new();
+        let mut part = Part::default();
+        part.push(title);
         if let Some(guard) = handler.guard {
-            lines.extend(self.region("guard", guard, message, None));
+            self.region("guard", guard, message, None, &mut part);
         }
-        lines.extend(self.region("body", handler.body, message, None));
-        lines
+        self.region("body", handler.body, message, None, &mut part);
+        part
     }
 
     /// A function's title and lines.
-    pub(super) fn function(&mut self, function: &Function) -> Vec<String> {
+    pub(super) fn function(&mut self, function: &Function) -> Part {
         let parameters = Vec::from_iter(function.params.iter().map(|parameter| {
             let var = if parameter.changeable { "var " } else { "" };
             format!("{var}{}", self.type_name(parameter.ty))
@@ -93,8 +108,10 @@ impl<'p> Printer<'p> {
             parameters.join(", "),
             result.unwrap_or_default()
         );
-        let body = self.region("body", function.region, None, Some(function));
-        [title].into_iter().chain(body).collect()
+        let mut part = Part::default();
+        part.push(title);
+        self.region("body", function.region, None, Some(function), &mut part);
+        part
     }
 
     fn region(
@@ -103,7 +120,8 @@ impl<'p> Printer<'p> {
         region: Region,
         message: Option<TypeId>,
         function: Option<&Function>,
-    ) -> Vec<String> {
+        part: &mut Part,
+    ) {
         let program = self.program;
         let parameter_count = function.map_or(0, |function| function.params.len());
         let flow = Flow::new(program, &self.functions, region, parameter_count);
@@ -132,31 +150,21 @@ impl<'p> Printer<'p> {
         };
         let values = naming.values();
         let labels = names::labels(&flow, &self.source, &statements);
-        let code = Code {
+        let mut code = Code {
+            statements,
             flow,
             shapes,
             values,
             labels,
         };
 
-        let mut lines = vec![format!("  {title}{}:", code.parameters(parameter_count))];
-        let mut shown = None;
-        for (index, labels) in code.labels_by_target().into_iter().enumerate() {
-            lines.extend(labels.iter().map(|label| format!("    {label}:")));
-            let text = statements[index].map_or("", |statement| &self.source.get(statement).text);
-            if !text.is_empty() && statements[index] != shown {
-                lines.push(format!("{SOURCE_MARK}{text}"));
-                shown = statements[index];
-            }
-            lines.push(format!(
-                "{INSTRUCTION_INDENT}{}",
-                self.instruction(&code, index)
-            ));
-        }
-        lines
+        part.push(format!("  {title}{}:", code.parameters(parameter_count)));
+        let calls = library::inlined(program, &code.flow);
+        part.full.extend(self.lines(&mut code, &[]));
+        part.short.extend(self.lines(&mut code, &calls));
     }
 
-    fn instruction(&mut self, code: &Code, index: usize) -> String {
+    pub(super) fn instruction(&mut self, code: &Code, index: usize) -> String {
         let line = &code.flow.lines[index];
         let mut reads = line.reads.iter().map(|value| code.values[*value].clone());
         let mut operands = Vec::new();
@@ -304,17 +312,6 @@ impl Code {
             }
         }
         format!("({})", names.join(", "))
-    }
-
-    /// The labels above each line, sorted by name, so that their order does not depend on the jumps.
-    fn labels_by_target(&self) -> Vec<BTreeSet<&str>> {
-        let mut labels = vec![BTreeSet::new(); self.flow.lines.len()];
-        for (line, label) in self.flow.lines.iter().zip(&self.labels) {
-            if let (Some(target), Some(label)) = (line.target, label) {
-                labels[target].insert(label.as_str());
-            }
-        }
-        labels
     }
 }
 

@@ -7,7 +7,9 @@ mod allocations;
 mod cause;
 mod code;
 mod distinct;
+mod folded;
 mod interface;
+mod library;
 mod names;
 mod paths;
 pub mod reference;
@@ -25,8 +27,10 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
 
-/// The version of the text below the header.
-pub const FORMAT: u32 = 4;
+/// The newest version of the text below the header.
+pub const FORMAT: u32 = 5;
+/// The version that also shows the code of the library's functions.
+pub const FULL_FORMAT: u32 = 4;
 
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
@@ -35,6 +39,9 @@ const DESCRIPTION: &str = "description: pasc listing, format ";
 const SOURCE_MARK: &str = "      | ";
 /// What comes before each instruction.
 const INSTRUCTION_INDENT: &str = "         ";
+
+/// What comes before the end of the appendix, which has the listing without the library's code.
+const SHORT_MARK: &str = "\n---- with digests of the library ----\n";
 
 /// The size of the largest listing file.
 pub const MAX_FILE_BYTES: usize = 1 << 30;
@@ -82,19 +89,41 @@ fn format_of(header: &str) -> Option<u32> {
     format?.trim().parse().ok()
 }
 
-/// Describes a program for [`file()`] and [`compare`]. The text has an appendix for comparing listings of earlier formats, so store
+/// Describes a program for [`file()`] and [`compare`]. The text has an appendix for comparing listings of other formats, so store
 /// the result of [`file()`] and not this text.
 pub fn text(program: &Program) -> String {
-    text::text(program) + &released::appendix(program)
+    let [full, short] = text::texts(program);
+    let short = if short == full {
+        String::new()
+    } else {
+        SHORT_MARK.to_owned() + &short
+    };
+    full + &released::appendix(program) + &short
 }
 
 /// A listing file, in the form of the crate insta: a header between lines of three dashes, and then the [`text()`] without its
 /// appendix. `name` is the name of the program's file, without folders.
 pub fn file(name: &str, text: &str) -> String {
+    file_in(FULL_FORMAT, name, text)
+}
+
+/// Like [`file()`], in [`FORMAT`] or [`FULL_FORMAT`].
+pub fn file_in(format: u32, name: &str, text: &str) -> String {
     // A name that ended with three dashes would end the header.
     let name = printable(name).replace("---", "- - -");
-    let (text, _) = released::split_appendix(text);
-    format!("---\nsource: {name}\n{DESCRIPTION}{FORMAT}\n---\n{text}")
+    let text = in_format(format, text, "");
+    format!("---\nsource: {name}\n{DESCRIPTION}{format}\n---\n{text}")
+}
+
+/// The [`text()`] as a file of some format has it. An earlier format stays as close to the `kept` text as it can.
+fn in_format(format: u32, text: &str, kept: &str) -> String {
+    let (text, short) = text.split_once(SHORT_MARK).unwrap_or((text, ""));
+    let (full, appendix) = released::split_appendix(text);
+    match format {
+        FORMAT if !short.is_empty() => short.to_owned(),
+        FORMAT | FULL_FORMAT => full.to_owned(),
+        _ => released::like(kept, format, appendix),
+    }
 }
 
 /// Escapes the characters that would not be read back as they were written.
@@ -138,10 +167,7 @@ pub fn compare_in(style: Style, file: &str, now: &str) -> Result<Option<Changes>
         ));
     }
     let kept = kept.trim_end();
-    let now = match released::split_appendix(now) {
-        (now, _) if format == FORMAT => now,
-        (_, appendix) => &released::like(kept, format, appendix),
-    };
+    let now = in_format(format, now, kept);
     let now = now.trim_end();
     // Numbers of lines are those of the file.
     let first = header.lines().count() + 3;

@@ -2,13 +2,13 @@
 
 use super::code::Printer;
 use super::types::{self, section};
-use super::{distinct, interface, printable};
+use super::{distinct, interface, library, printable};
 use pasc_vm::Program;
 use pasc_vm::program::{Handler, HandlerKind};
 use std::collections::BTreeSet;
 
-/// The text below the header of a listing file.
-pub(super) fn text(original: &Program) -> String {
+/// The text below the header of a listing file: with the library's code, and with its digests.
+pub(super) fn texts(original: &Program) -> [String; 2] {
     let mut program = original.clone();
     program.types = distinct::types(original);
     let program = &program;
@@ -21,16 +21,16 @@ pub(super) fn text(original: &Program) -> String {
     );
     // The sort is stable, so the handlers for one message stay in the order in which they are tried.
     handlers.sort_by(|left, right| left.0.cmp(&right.0));
-    let handlers = handlers.into_iter().map(|((_, title), handler)| {
-        Vec::from_iter([title].into_iter().chain(printer.handler(handler)))
-    });
+    let handlers = handlers
+        .into_iter()
+        .map(|((_, title), handler)| printer.handler(title, handler));
     let handlers = Vec::from_iter(handlers);
-    let functions = BTreeSet::from_iter(
-        program
-            .functions
-            .iter()
-            .map(|function| printer.function(function)),
-    );
+    let functions = BTreeSet::from_iter(program.functions.iter().map(|function| {
+        (
+            printer.function(function),
+            library::contains(program, function),
+        )
+    }));
 
     let mut text = format!("program {}\n\n", printable(&program.name));
     let tables = [
@@ -49,12 +49,34 @@ pub(super) fn text(original: &Program) -> String {
     }
     let declarations = types::sections(program, &printer.mentioned_types, types::packing_name);
     text.extend(declarations.lines().map(|line| printable(line) + "\n"));
-    for part in handlers.iter().chain(&functions) {
-        text.extend(part.iter().map(|line| printable(line) + "\n"));
-        text.push('\n');
+    let mut short = text.clone();
+    let mut digests = Vec::new();
+    for (part, is_library) in handlers
+        .into_iter()
+        .map(|part| (part, false))
+        .chain(functions)
+    {
+        push_part(&part.full, &mut text);
+        if is_library {
+            digests.push(library::digested(
+                &printable(part.full[0].trim_start_matches("function ")),
+                &part.full,
+            ));
+        } else {
+            push_part(&part.short, &mut short);
+        }
+    }
+    if !digests.is_empty() {
+        short += &section(library::TITLE, digests.into_iter());
     }
     text.pop();
-    text
+    short.pop();
+    [text, short]
+}
+
+fn push_part(lines: &[String], text: &mut String) {
+    text.extend(lines.iter().map(|line| printable(line) + "\n"));
+    text.push('\n');
 }
 
 /// The rank of a handler's kind in a listing, and its title.

@@ -5,7 +5,7 @@ use crate::cli::mode::ModeName;
 use crate::coverage::Coverage;
 use crate::load;
 use crate::process::Subject;
-use crate::run::Snapshots;
+use crate::run::{Snapshots, Transcript};
 use pasc_compare::{Builds, Effort};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
@@ -23,7 +23,7 @@ pub(super) struct Context<'a> {
     pub(super) effort: Effort,
     /// See [`Snapshots`].
     pub(super) command: Option<String>,
-    pub(super) transcript: Option<&'a RefCell<String>>,
+    pub(super) transcript: Option<&'a RefCell<Transcript>>,
     /// Gets the lines that ran, instead of a report.
     pub(super) coverage: Option<&'a RefCell<Coverage>>,
 }

@@ -158,7 +158,7 @@ pub(super) fn completed(args: &RunArgs) -> Result<RunArgs, Failed> {
     };
     let given = given(args);
     let mut options = match header(expected) {
-        Ok(header) if header.format == FORMAT => header.options,
+        Ok(header) if header.is_exact() && header.format <= FORMAT => header.options,
         // Without any option, the user may be relying on those that are lost.
         Err(failed) if given.is_empty() => return Err(failed),
         _ => return Ok(args.clone()),

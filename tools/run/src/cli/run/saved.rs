@@ -5,10 +5,12 @@ use crate::cli::inspect::InspectArgs;
 use crate::cli::mode::ModeName;
 use crate::coverage::Coverage;
 use crate::process::Subject;
+use crate::run::Transcript;
 use pasc_compare::Effort;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record};
 use pasc_console::review::Review;
+use pasc_snapshots::expected::Format;
 use pasc_vm::record::contents::Contents;
 use std::cell::RefCell;
 use std::path::Path;
@@ -64,15 +66,18 @@ impl SavedTrace<'_> {
     }
 
     /// What `--accept` would write below the first line, with these options. The file of expected outputs is not read.
-    pub fn transcript(&self, options: &[String]) -> Result<String, Failed> {
-        let transcript = RefCell::default();
+    pub fn transcript(&self, options: &[String], format: Format) -> Result<String, Failed> {
+        let transcript = RefCell::new(Transcript {
+            format,
+            text: String::new(),
+        });
         let review = Review::of_project(false, false, String::new());
         let context = Context {
             transcript: Some(&transcript),
             ..self.context(&review)
         };
         match record(false, || self.run_with(options, &context, &|_| {})) {
-            (Ok(Code::Done), _) => Ok(transcript.take()),
+            (Ok(Code::Done), _) => Ok(transcript.take().text),
             (Ok(code), said) => Err(Failed::new(
                 code,
                 said.trim_end().trim_start_matches("error: "),

@@ -12,7 +12,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, count_grouped, quoted, say};
 use pasc_console::unfinished::Unfinished;
 use pasc_lang::SourceFile;
-use pasc_snapshots::expected::Header;
+use pasc_snapshots::expected::{Format, Header};
 use pasc_snapshots::listing;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -138,7 +138,7 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
         let text = format!(
             "{}\n{}",
             Header::line(&options),
-            saved.transcript(&options)?
+            saved.transcript(&options, Format::Readable)?
         );
         std::fs::write(saved.expected, text).map_err(unwritten)?;
     }
@@ -240,6 +240,6 @@ fn compile(file: &str, text: &str) -> Result<Program, Failed> {
 fn listing_of(file: &str, program: &Program) -> (String, String) {
     (
         format!("{file}.listing"),
-        listing::file(file, &listing::text(program)),
+        listing::file_in(listing::FORMAT, file, &listing::text(program)),
     )
 }

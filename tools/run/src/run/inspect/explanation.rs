@@ -1,13 +1,13 @@
 //! Explains one input: which handler ran, its source lines, what it changed and what it sent.
 
 use super::MAX_LINES;
-use crate::literal::{literal, text};
 use crate::process::{Process, ended};
 use crate::run::side::Side;
 use crate::{debug, message, state};
 use pasc_console::exit::Failed;
 use pasc_host::timers::Timers;
-use pasc_traces::spelling::times::{self, Durations};
+use pasc_traces::literal::{error_text, literal, text};
+use pasc_traces::spelling::times;
 use pasc_traces::{Record, brief};
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::extension::observer::{self, Observed};
@@ -73,11 +73,7 @@ impl Explanation {
             side.input_text(),
             side.counts.inputs
         );
-        times::write(
-            side.input.record.time.cast_signed(),
-            Durations::Auto,
-            &mut out,
-        );
+        times::write_for_people(side.input.record.time.cast_signed(), &mut out);
         out.push('\n');
         if let Outcome::Refused(refusal) = self.outcome {
             return Ok(out
@@ -116,7 +112,7 @@ impl Explanation {
                     out += &format!("afterwards, the invariant \"{name}\" does not hold\n");
                 }
             }
-            Outcome::Failed(error) => out += &format!("{error}\n"),
+            Outcome::Failed(error) => out += &format!("{}\n", error_text(error)),
             _ => {}
         }
         Ok(out)

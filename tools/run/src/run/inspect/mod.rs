@@ -3,6 +3,7 @@
 //! Both use a build of the program that reports to the run. Such a run only informs people, so one side writes its text.
 
 mod explanation;
+mod path;
 mod watch;
 
 use super::side::Side;

@@ -1,20 +1,23 @@
 //! Follows one path of the state through a run.
 //!
-//! The machine evaluates the path, in the last invariant of a [special build](crate::load::watching). So a path can be any expression, and
-//! each input costs only as much as the value at that path. A program cannot read its timers, so those are read from outside.
+//! A path can be any expression. The machine evaluates it after each input, in the last invariant of a
+//! [special build](crate::load::watching), which costs as much as the whole value. So once the path has a value, and turns out to name a
+//! part of the state, a [`Mirror`] takes over, which costs only as much as the changes. Timers always have a mirror.
 
-use crate::literal::literal;
+use super::path;
 use crate::load::WATCH;
 use crate::process::{Process, ended};
 use crate::state::{self, Change, TIMER};
 use pasc_console::exit::Failed;
 use pasc_traces::brief;
+use pasc_traces::literal::{literal, readable};
 use pasc_vm::extension::observer::{self, Shown};
 use pasc_vm::limits::Limits;
+use pasc_vm::mirror::{Difference, Mirror, Step};
 use pasc_vm::program::HandlerId;
 use pasc_vm::program::debugging::Site;
 use pasc_vm::types::{TypeId, TypeTable};
-use pasc_vm::{Value, wire};
+use pasc_vm::{Program, Value, wire};
 
 pub(super) struct Watch<'a> {
     path: &'a str,
@@ -25,6 +28,8 @@ pub(super) struct Watch<'a> {
     /// `None` while the path leads nowhere, as with a missing key.
     value: Option<Value>,
     ty: Option<(TypeTable, TypeId)>,
+    /// With the type of its part of the state.
+    mirror: Option<(Mirror, TypeId)>,
 }
 
 impl<'a> Watch<'a> {
@@ -35,6 +40,7 @@ impl<'a> Watch<'a> {
             shown: None,
             value: None,
             ty: None,
+            mirror: None,
         }
     }
 
@@ -42,10 +48,12 @@ impl<'a> Watch<'a> {
         &mut self,
         machine: &mut (dyn Process<'p> + 'p),
     ) -> Result<String, Failed> {
+        if self.path.starts_with(TIMER) {
+            return self.mirror_timer(machine).map(|()| String::new());
+        }
         self.changes(machine)?;
         let value = match (&self.ty, &self.value) {
             (Some((types, ty)), Some(value)) => brief(&literal(types, *ty, value)),
-            (None, Some(_)) => return Ok(String::new()),
             _ => "absent".to_owned(),
         };
         Ok(format!("at the start: {}: {value}\n", self.path))
@@ -56,9 +64,36 @@ impl<'a> Watch<'a> {
         &mut self,
         machine: &mut (dyn Process<'p> + 'p),
     ) -> Result<Vec<Change>, Failed> {
+        let program = machine.whose().program;
+        let Some((_, ty)) = self.mirror else {
+            let had_value = self.ty.is_some();
+            let found = self.evaluated_changes(machine)?;
+            if !had_value && self.ty.is_some() {
+                self.try_mirror(machine)?;
+            }
+            return Ok(found);
+        };
+        let differences = self.update_mirror(machine)?;
         if self.path.starts_with(TIMER) {
-            return self.timer_changes(machine);
+            return Ok(self.timer_changes(program, differences));
         }
+        let mut found = Vec::new();
+        for difference in &differences {
+            path::describe(
+                &program.types,
+                ty,
+                self.path.to_owned(),
+                difference,
+                &mut found,
+            );
+        }
+        Ok(found)
+    }
+
+    fn evaluated_changes<'p>(
+        &mut self,
+        machine: &mut (dyn Process<'p> + 'p),
+    ) -> Result<Vec<Change>, Failed> {
         let shown = self.evaluate(machine)?;
         let mut found = Vec::new();
         if self
@@ -87,7 +122,6 @@ impl<'a> Watch<'a> {
         Ok(found)
     }
 
-    /// A value that reached a limit would pass for a missing one, so the limits are as high as they can be.
     fn evaluate<'p>(&self, machine: &mut (dyn Process<'p> + 'p)) -> Result<Shown, Failed> {
         let path = self.path;
         let handlers = &machine.whose().program.handlers;
@@ -95,14 +129,7 @@ impl<'a> Watch<'a> {
             .iter()
             .rposition(|handler| handler.name == WATCH)
             .unwrap_or(handlers.len());
-        let mut highest = self.limits;
-        for (name, _, most, _) in Limits::TABLE {
-            highest.set(name, *most).map_err(Failed::usage)?;
-        }
-        machine.set_limits(&Limits {
-            call_depth: self.limits.call_depth,
-            ..highest
-        });
+        machine.set_limits(&highest(self.limits)?);
         let (probed, mut observed) = observer::collect(|| machine.probe(HandlerId(index as u32)));
         machine.set_limits(&self.limits);
         probed.map_err(|failure| ended(&format!("`--changes {path}`"), &failure))?;
@@ -114,24 +141,72 @@ impl<'a> Watch<'a> {
         observed.values.shown.pop().ok_or_else(no_value)
     }
 
-    /// The path is `timer NAME`, or `timer NAME(KEY)`.
-    fn timer_changes<'p>(
+    fn try_mirror<'p>(&mut self, machine: &mut (dyn Process<'p> + 'p)) -> Result<(), Failed> {
+        let program = machine.whose().program;
+        let state = machine
+            .state()
+            .map_err(|failure| ended("reading the state", &failure))?;
+        let path = format!(".{}", self.path.trim());
+        let part = path::resolve(&program.types, program.state_record, &state, &path);
+        self.mirror = part.map(|(steps, ty)| (Mirror::new(steps), ty));
+        self.update_mirror(machine).map(drop)
+    }
+
+    fn update_mirror<'p>(
         &mut self,
         machine: &mut (dyn Process<'p> + 'p),
-    ) -> Result<Vec<Change>, Failed> {
-        let path = self.path;
-        let name = path.split('(').next().unwrap_or(path);
-        let value = machine
-            .variable(name)
-            .map_err(|failure| ended("reading the state", &failure))?;
-        let value = value
-            .ok_or_else(|| Failed::usage(format!("`--changes`: the program has no {name}")))?;
-        let mut found = Vec::new();
-        if let Some(old) = self.value.as_ref().filter(|old| **old != value) {
-            found = state::variable_changes(machine.whose().program, name, [old, &value]);
-            found.retain(|change| path == name || change.path == path);
-        }
-        self.value = Some(value);
-        Ok(found)
+    ) -> Result<Vec<Difference>, Failed> {
+        let Some((mirror, _)) = &mut self.mirror else {
+            return Ok(Vec::new());
+        };
+        machine.set_limits(&highest(self.limits)?);
+        let differences = machine.update_mirror(mirror);
+        machine.set_limits(&self.limits);
+        differences.map_err(|failure| ended("reading the state", &failure))
     }
+
+    /// The path is `timer NAME`, or `timer NAME(KEY)`.
+    fn timer_variable(&self) -> &'a str {
+        self.path.split('(').next().unwrap_or(self.path)
+    }
+
+    fn mirror_timer<'p>(&mut self, machine: &mut (dyn Process<'p> + 'p)) -> Result<(), Failed> {
+        let name = self.timer_variable();
+        let program = machine.whose().program;
+        let variables = program.types.fields(program.state_record);
+        let index = variables.iter().position(|variable| variable.name == name);
+        let index = index
+            .ok_or_else(|| Failed::usage(format!("`--changes`: the program has no {name}")))?;
+        self.mirror = Some((Mirror::new(vec![Step::Field(index)]), variables[index].ty));
+        self.update_mirror(machine).map(drop)
+    }
+
+    fn timer_changes(&self, program: &Program, differences: Vec<Difference>) -> Vec<Change> {
+        let mut settings = [Vec::new(), Vec::new()];
+        for Difference { path, values } in differences {
+            for (settings, value) in settings.iter_mut().zip(values) {
+                match (path.first(), value) {
+                    (Some(Step::Key(key)), Some(setting)) => settings.push((key.clone(), setting)),
+                    (None, Some(Value::Map(all))) => *settings = all,
+                    _ => {}
+                }
+            }
+        }
+        let name = self.timer_variable();
+        let mut found = state::variable_changes(program, name, settings.map(Value::Map).each_ref());
+        found.retain(|change| self.path == name || change.path == readable(self.path));
+        found
+    }
+}
+
+/// A value that reached a limit would pass for a missing one, so the limits are as high as they can be while it is read.
+fn highest(limits: Limits) -> Result<Limits, Failed> {
+    let mut highest = limits;
+    for (name, _, most, _) in Limits::TABLE {
+        highest.set(name, *most).map_err(Failed::usage)?;
+    }
+    Ok(Limits {
+        call_depth: limits.call_depth,
+        ..highest
+    })
 }

@@ -1,11 +1,11 @@
 //! Names the present input of a side: where it comes from, and what it says.
 
 use super::Side;
-use crate::literal::{literal, text};
 use crate::run::inspect::Selector;
 use crate::{message, state};
 use pasc_snapshots::expected::{Cause, Kind};
 use pasc_traces::json::{self, Style};
+use pasc_traces::literal::{literal, text};
 use pasc_traces::{brief, shown};
 use pasc_vm::frame::Frame;
 use pasc_vm::program::{HandlerKind, TimerId};

@@ -90,7 +90,11 @@ impl Side<'_> {
     pub(in crate::run) fn place(&self) -> String {
         let mut place = self.parser.place();
         if self.input.fired_until.is_some() {
-            place += &format!(": {} it, at {}", self.preposition(), self.input.record.time);
+            place += &format!(": {} it, at ", self.preposition());
+            pasc_traces::spelling::times::write_for_people(
+                self.input.record.time.cast_signed(),
+                &mut place,
+            );
         }
         if self.members.len() > 1 {
             place.extend([": ", self.members[self.input.process].whose.own]);

@@ -6,6 +6,7 @@ use crate::run::settings::{StateForm, StatsForm};
 use crate::run::stats;
 use crate::state;
 use pasc_console::exit::Failed;
+use pasc_snapshots::expected::Format;
 use pasc_traces::checksums::Stamper;
 use pasc_vm::frame::Frame;
 
@@ -94,7 +95,11 @@ impl Side<'_> {
     }
 
     /// The lines of the final states in a snapshot.
-    pub(in crate::run) fn state_lines(&self, machines: &mut Machines) -> Result<String, Failed> {
+    pub(in crate::run) fn state_lines(
+        &self,
+        machines: &mut Machines,
+        format: Format,
+    ) -> Result<String, Failed> {
         let running = self
             .members
             .iter()
@@ -109,6 +114,7 @@ impl Side<'_> {
                     member.whose,
                     &values,
                     self.members.len() > 1,
+                    format,
                 ))
             })
             .collect()

@@ -294,7 +294,7 @@ impl<'a> World<'a> {
             Rejection::Failed(ref error) => (
                 expected::Failure::of_error(error),
                 Code::Runtime,
-                error.to_string(),
+                pasc_traces::literal::error_text(error),
             ),
         };
         let is_expected = match &mut self.snapshot {

@@ -139,12 +139,11 @@ impl World<'_> {
         else {
             return Ok(());
         };
-        let lines = agreed(&mut self.sides, "the state", |side| {
-            side.state_lines(&mut self.machines)
-        })?;
-        lines
-            .lines()
-            .try_for_each(|line| snapshot.state(line, &self.sides[0]))
+        snapshot.states(|format| {
+            agreed(&mut self.sides, "the state", |side| {
+                side.state_lines(&mut self.machines, format)
+            })
+        })
     }
 
     fn flush_if_code_is_intact(&mut self) -> Result<(), Failed> {

@@ -41,7 +41,7 @@ fn key_text(cluster: &Cluster, rule: &AgreeOf, key: &Value) -> String {
     let field = program.types.fields(program.state_record).get(rule.place);
     match field.and_then(|field| program.types.get(field.ty)) {
         Some(Type::Map { key: ty, .. } | Type::OrderedMap { key: ty, .. }) => {
-            key.display(&program.types, *ty)
+            pasc_traces::literal::literal(&program.types, *ty, key)
         }
         _ => String::new(),
     }
