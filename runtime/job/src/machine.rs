@@ -6,6 +6,7 @@ use pasc_host::timers::Timers;
 use pasc_host::trace::{Host, Origin, Outcome};
 use pasc_traces::{Record, Whose};
 use pasc_vm::limits::Limits;
+use pasc_vm::mirror::{Difference, Mirror};
 use pasc_vm::process::{Batch, End, Owner};
 use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
@@ -76,7 +77,7 @@ pub trait Process<'p> {
     /// What the last input or probe has used of the limit.
     fn instructions_used(&mut self) -> u64;
     fn set_limits(&mut self, limits: &Limits);
-    fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure>;
+    fn update_mirror(&mut self, mirror: &mut Mirror) -> Result<Vec<Difference>, Failure>;
 }
 
 impl<'p, M: Mode> Process<'p> for Host<'p, M> {
@@ -169,8 +170,8 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
         self.process.set_limits(limits);
     }
 
-    fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
-        self.process.variable(name)
+    fn update_mirror(&mut self, mirror: &mut Mirror) -> Result<Vec<Difference>, Failure> {
+        mirror.update(&mut self.process)
     }
 }
 
@@ -205,7 +206,7 @@ impl<'p> dyn Process<'p> + 'p {
         let program = self.whose().program;
         let fields = program.types.fields(program.state_record);
         let lines = fields.iter().zip(values).map(|(field, value)| {
-            let value = value.display(&program.types, field.ty);
+            let value = pasc_traces::literal::literal(&program.types, field.ty, &value);
             format!("   | {} = {value}", field.name)
         });
         Ok(lines.collect::<Vec<_>>().join("\n"))

@@ -17,7 +17,7 @@ pub(crate) use pasc_job::{code_check, printer, prompt, stats, timeline};
 pub(crate) use printer::{Format, Printing};
 pub(crate) use settings::{Job, Plan};
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
-pub(crate) use snapshot::Snapshots;
+pub(crate) use snapshot::{Snapshots, Transcript};
 pub(crate) use world::confirm_success;
 
 use crate::process::{Process, Subject, resume};
