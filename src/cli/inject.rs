@@ -3,7 +3,8 @@
 use clap::{Args, ValueEnum};
 use pasc_inject::ModeName;
 use pasc_load::Load;
-use pasc_run::cli::{PROGRAM, assignment, mode};
+use pasc_run::cli::mode;
+use pasc_run::cli::run::{ReplayArgs, Studied};
 use std::ffi::OsString;
 use std::path::PathBuf;
 
@@ -24,7 +25,7 @@ pub(crate) enum Level {
     Native,
     /// Registers and memory of real nodes, around the virtual machine; needs no program or trace (only Linux on x86-64)
     Host,
-    /// Registers and memory of a whole `pasc run`, judged by its stdout and exit code (only Linux on x86-64)
+    /// Registers and memory of a whole `pasc run`, judged by its stdout, result files and exit code (only Linux on x86-64)
     Run,
 }
 
@@ -62,7 +63,7 @@ Examples:
     pasc inject --level host
 
   Inject 1,000 faults anywhere in `pasc run`, while it reads a CSV file:
-    pasc inject bank.pasc --trace statement.csv --level run -- --as Payment
+    pasc inject bank.pasc --trace statement.csv --level run --as Payment
 
   Inject every possible fault, which can take minutes:
     pasc inject bank.pasc --trace trace.jsonl";
@@ -74,14 +75,14 @@ Examples:
 #[derive(Args)]
 #[command(after_help = EXAMPLES, verbatim_doc_comment)]
 pub(crate) struct InjectArgs {
-    /// Program to run: a source file, or a file that `pasc build` wrote
-    #[arg(value_name = "PROGRAM", required_unless_present_any = ["load", "level"])]
+    /// Program to run: a source file, or a file that `pasc build` wrote [default: the job in pasc.toml]
+    #[arg(value_name = "PROGRAM")]
     pub(crate) file: Option<PathBuf>,
     /// With `--level run`: further options of `pasc run`, after `--`
     #[arg(value_name = "RUN_OPTION")]
-    pub(crate) run_options: Vec<OsString>,
-    /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
-    #[arg(long, value_name = "FILE", required_unless_present_any = ["load", "level"])]
+    run_options: Vec<OsString>,
+    /// File with the inputs: a trace, or with `--as` CSV or JSON; `-` reads stdin
+    #[arg(long, value_name = "FILE")]
     pub(crate) trace: Option<PathBuf>,
     /// Whether to detect corruption; repeat the option to compare modes
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
@@ -101,17 +102,6 @@ pub(crate) struct InjectArgs {
     /// Number of threads [default: one per processor]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u16).range(1..=MAX_THREADS))]
     pub(crate) threads: Option<u16>,
-    /// Set a parameter of the program
-    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
-    pub(crate) param: Vec<(String, String)>,
-    /// Address of the process [default: the program's file name without its extension]
-    #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
-    pub(crate) own: Option<String>,
-    /// Set a limit of the virtual machine, such as `outputs=100`
-    ///
-    /// The limits are instructions, call_depth, message_bytes, outputs, temporary_words and state_words.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
-    pub(crate) limit: Vec<(String, String)>,
     /// Where to inject faults
     #[arg(long, value_enum, default_value_t = Level::Machine, help_heading = CHOICE)]
     pub(crate) level: Level,
@@ -183,9 +173,27 @@ pub(crate) struct InjectArgs {
     /// Turn off one check of the virtual machine; with `--replay`, repeat this option to turn off several
     #[arg(long, value_name = "CHECK", help_heading = CHECKS)]
     pub(crate) without: Vec<String>,
+    #[command(flatten)]
+    pub(crate) run: ReplayArgs,
 }
 
 impl InjectArgs {
+    pub(crate) fn studied(&self) -> Studied<'_> {
+        let program = self.file.as_deref();
+        Studied {
+            program: program.filter(|file| !is_option(file)),
+            trace: self.trace.as_deref(),
+            options: &self.run,
+            seed: None,
+        }
+    }
+
+    /// The options after `--`. In a job, the first stands where a program would.
+    pub(crate) fn run_options(&self) -> impl Iterator<Item = OsString> {
+        let first = self.file.iter().filter(|file| is_option(file));
+        first.map(OsString::from).chain(self.run_options.clone())
+    }
+
     pub(crate) fn is_recovery(&self) -> bool {
         self.campaign.as_deref() == Some(pasc_inject::RECOVERY)
     }
@@ -198,4 +206,8 @@ impl InjectArgs {
             Some(Happening::Twice) => pasc_inject::Happening::Twice,
         }
     }
+}
+
+fn is_option(word: &std::path::Path) -> bool {
+    word.as_os_str().as_encoded_bytes().starts_with(b"--")
 }

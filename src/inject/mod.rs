@@ -5,7 +5,6 @@
 mod attach;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod host;
-pub(crate) mod inputs;
 mod machine;
 mod mutation;
 mod native;
@@ -15,11 +14,9 @@ mod refuse;
 mod run;
 
 use crate::cli::inject::{InjectArgs, Level};
-use crate::load;
 use pasc_console::exit::{Code, Failed};
-use pasc_inject::Workload;
-use pasc_run::cli::process;
-use pasc_vm::process::Options;
+use pasc_inject::{Workload, WorkloadInput};
+use pasc_run::process::Subject;
 
 /// Runs the campaign that the arguments ask for, in each mode.
 pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
@@ -30,7 +27,7 @@ pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
         #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
         return Err(Failed::usage("`--level run` needs Linux on x86-64"));
     }
-    if let Some(extra) = args.run_options.first() {
+    if let Some(extra) = args.run_options().next() {
         return Err(Failed::usage(format!(
             "unexpected argument `{}`; only `--level run` takes options of `pasc run`",
             extra.display()
@@ -51,20 +48,15 @@ pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
         None => {}
     }
     refuse::refuse(args)?;
-    let (Some(file), Some(trace)) = (&args.file, &args.trace) else {
-        return Err(Failed::usage("name a program and a trace"));
-    };
-    let program = load::program(file)?;
-    let own = load::own_address(args.own.as_deref(), file)?;
-    let options = Options {
-        params: process::params(&program, &args.param)?,
-        limits: process::limits(&args.limit)?,
-        ..Options::reproducible(&own)
-    }
-    .sealed();
     let without = args.without.iter().map(|name| machine::check_named(name));
     let without = without.collect::<Result<Vec<_>, _>>()?;
-    let inputs = inputs::read(&program, &options, trace)?;
+    let (
+        Subject {
+            program, options, ..
+        },
+        records,
+    ) = args.studied().workload()?;
+    let inputs = Vec::from_iter(records.into_iter().map(WorkloadInput::of_record));
     if args.upgrade.is_some() && !(args.level == Level::Native && args.is_recovery()) {
         let text = "`--upgrade` works only with `--level native --campaign recovery`";
         return Err(Failed::usage(text.to_owned()));

@@ -78,15 +78,15 @@ pub(super) fn command(args: &InjectArgs) -> String {
         let path = path.as_deref().unwrap_or(Path::new(""));
         quoted(&path.display().to_string())
     };
-    let mut command = format!("pasc inject {}", path(&args.file));
-    command += &format!(" --trace {}", path(&args.trace));
-    for (option, pairs) in [("param", &args.param), ("limit", &args.limit)] {
-        for (name, value) in pairs {
-            command += &format!(" --{option} {}", quoted(&format!("{name}={value}")));
-        }
-    }
-    if let Some(own) = &args.own {
-        command += &format!(" --self {}", quoted(own));
+    let mut command = "pasc inject".to_owned();
+    for word in args.studied().arguments() {
+        let word = word.to_string_lossy();
+        command += &match word.split_once('=') {
+            Some((option, value)) if option.starts_with("--") && !value.starts_with('-') => {
+                format!(" {option} {}", quoted(value))
+            }
+            _ => format!(" {}", quoted(&word)),
+        };
     }
     if args.two_cores {
         command += " --two-cores";

@@ -123,9 +123,6 @@ fn is_given(args: &InjectArgs, option: &str) -> bool {
         "--html" => args.html.is_some(),
         "PROGRAM" => args.file.is_some(),
         "--trace" => args.trace.is_some(),
-        "--param" => !args.param.is_empty(),
-        "--self" => args.own.is_some(),
-        "--limit" => !args.limit.is_empty(),
         "--upgrade" => args.upgrade.is_some(),
         "--repair" => args.repair.is_some(),
         "--load" => args.load.is_some(),
@@ -138,15 +135,7 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
     let own_program = "`--level host`, which runs its own program and clients";
     let unused: [(&[&str], &str, bool); 3] = [
         (
-            &[
-                "PROGRAM",
-                "--trace",
-                "--param",
-                "--self",
-                "--limit",
-                "--upgrade",
-                "--load",
-            ],
+            &["PROGRAM", "--trace", "--upgrade", "--load"],
             own_program,
             true,
         ),
@@ -171,6 +160,12 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
             args.replay.is_some(),
         ),
     ];
+    if let Some(word) = args.run.words().first() {
+        let name = pasc_job::options::words::name_of(word);
+        return Err(Failed::usage(format!(
+            "`--{name}` has no effect with {own_program}"
+        )));
+    }
     for (options, cause, applies) in unused {
         if applies && let Some(option) = options.iter().find(|option| is_given(args, option)) {
             return Err(Failed::usage(format!(
@@ -203,8 +198,7 @@ pub(crate) fn refuse_for_run(args: &InjectArgs) -> Result<(), Failed> {
         )));
     }
     if args
-        .run_options
-        .iter()
+        .run_options()
         .any(|word| word.as_encoded_bytes().starts_with(b"--mode"))
     {
         return Err(Failed::usage(

@@ -1,4 +1,4 @@
-//! `pasc inject --level run`: flips bits anywhere in a real `pasc run`. Exits 1 if a run printed a wrong line, or left one out unnoticed.
+//! `pasc inject --level run`: flips bits anywhere in a real `pasc run`. Exits 1 if a run printed or saved a wrong line, or left one out unnoticed.
 
 use super::native::{executable, failed};
 use super::print::{LISTED, aligned, exit_code, write_reports};
@@ -12,7 +12,6 @@ use pasc_inject_native::command::{self, Outcome, Settings, Target, Trial};
 use serde_json::{Map, Value, json};
 use std::ffi::OsString;
 use std::io::Read;
-use std::path::Path;
 use std::time::Instant;
 
 /// The default of `--samples`, and its limit.
@@ -21,38 +20,38 @@ const MAX_SAMPLES: u64 = 1_000_000;
 const MAX_PIPED_BYTES: u64 = 256 << 20;
 
 pub(super) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
-    let (Some(program), Some(trace)) = (&args.file, &args.trace) else {
-        return Err(Failed::usage("name a program and a trace"));
-    };
+    let job = args.studied().job()?;
     let samples = args.samples.unwrap_or(SAMPLES);
     if samples > MAX_SAMPLES {
         return Err(Failed::usage(format!(
             "`--level run` takes at most {MAX_SAMPLES} samples"
         )));
     }
-    if trace.as_os_str() != "-"
-        && !trace
+    for trace in job.files().filter(|trace| trace.as_os_str() != "-") {
+        let found = trace
             .metadata()
-            .map_err(|error| Failed::read(trace.display(), &error))?
-            .is_file()
-    {
-        return Err(Failed::usage(
-            "each run reads the trace again, so it must be a regular file; to test a pipe, use `--trace -`",
-        ));
+            .map_err(|error| Failed::read(trace.display(), &error))?;
+        if !found.is_file() {
+            return Err(Failed::usage(
+                "each run reads the trace again, so it must be a regular file; to test a pipe, use `--trace -`",
+            ));
+        }
     }
+    let is_piped = job.files().any(|trace| trace.as_os_str() == "-");
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
     let mut settings = Settings {
         executable: executable(args)?,
         arguments: Vec::new(),
         only: only(args)?,
-        piped_input: (trace.as_os_str() == "-").then(read_stdin).transpose()?,
+        piped_input: is_piped.then(read_stdin).transpose()?,
+        writes_files: !job.outputs.is_empty(),
         seed: args.seed.unwrap_or(0),
         threads: args.threads.map_or(processors, usize::from),
     };
     let mut reports = Vec::new();
     let mut has_failed = false;
     for &mode in &args.mode {
-        settings.arguments = arguments(args, [program, trace], mode);
+        settings.arguments = arguments(args, mode, settings.writes_files);
         let trials = campaign(&settings, samples, mode.label())?;
         say(table(&trials));
         has_failed |= say_failures(&trials);
@@ -87,19 +86,14 @@ fn read_stdin() -> Result<Vec<u8>, Failed> {
     Ok(bytes)
 }
 
-fn arguments(args: &InjectArgs, [program, trace]: [&Path; 2], mode: ModeName) -> Vec<OsString> {
-    let mut words: Vec<OsString> =
-        vec!["run".into(), program.into(), "--trace".into(), trace.into()];
+fn arguments(args: &InjectArgs, mode: ModeName, writes_files: bool) -> Vec<OsString> {
+    let mut words = vec!["run".into()];
+    words.extend(args.studied().arguments());
     words.push(format!("--mode={}", mode.label()).into());
-    for (option, pairs) in [("param", &args.param), ("limit", &args.limit)] {
-        words.extend(
-            pairs
-                .iter()
-                .map(|(name, value)| format!("--{option}={name}={value}").into()),
-        );
+    if writes_files {
+        words.extend(["--scratch".into(), command::scratch_folder().into()]);
     }
-    words.extend(args.own.iter().map(|own| format!("--self={own}").into()));
-    words.extend(args.run_options.iter().cloned());
+    words.extend(args.run_options());
     words
 }
 

@@ -1,22 +1,22 @@
 //! `pasc profile`: instructions and time by handler, source line and opcode, as tables and a flame graph.
 
-use crate::load;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{print, whole_file};
 use pasc_profile::{By, Profile};
+use pasc_run::cli::PROGRAM;
 use pasc_run::cli::mode::{self, ModeName};
-use pasc_run::cli::process::ProcessArgs;
+use pasc_run::cli::run::{ReplayArgs, Studied};
 use std::path::PathBuf;
 
 #[derive(Args)]
 pub(crate) struct ProfileArgs {
-    /// Program to run: a source file, or a file that `pasc build` wrote
+    /// Program to run: a source file, or a file that `pasc build` wrote [default: the job in pasc.toml]
     #[arg(value_name = "PROGRAM")]
-    file: PathBuf,
-    /// Trace: a file with the messages to handle, in JSON Lines or binary format; `-` reads stdin
+    file: Option<PathBuf>,
+    /// File with the inputs: a trace, or with `--as` CSV or JSON; `-` reads stdin
     #[arg(long, value_name = "FILE")]
-    trace: PathBuf,
+    trace: Option<PathBuf>,
     /// Whether to detect corruption
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     mode: ModeName,
@@ -35,15 +35,23 @@ pub(crate) struct ProfileArgs {
     /// Write the complete profile as JSON
     #[arg(long = "report", alias = "json", value_name = "FILE")]
     json: Option<PathBuf>,
+    /// Seed for the program's random numbers [default: 0]
+    #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]
+    seed: Option<u64>,
     #[command(flatten)]
-    process: ProcessArgs,
+    run: Box<ReplayArgs>,
 }
 
 /// Profiles a program that handles a trace.
 pub(crate) fn profile(args: &ProfileArgs) -> Result<Code, Failed> {
-    let program = load::program(&args.file)?;
-    let subject = args.process.subject(&args.file, program)?;
-    let profile = Profile::measure_after(&subject, &args.trace, args.mode, args.skip)?;
+    let studied = Studied {
+        program: args.file.as_deref(),
+        trace: args.trace.as_deref(),
+        options: &args.run,
+        seed: args.seed,
+    };
+    let (subject, inputs) = studied.workload()?;
+    let profile = Profile::of_inputs(&subject, &inputs, args.mode, args.skip)?;
     print(profile.tables(args.top))?;
     if let Some(path) = &args.json {
         whole_file(path, profile.json().as_bytes())?;

@@ -2,8 +2,8 @@
 
 use pasc_backup::data;
 use pasc_console::exit::{Code, Failed};
+use pasc_job::machine::Subject;
 use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState};
-use pasc_run::process::Subject;
 use pasc_vm::record::contents::Contents;
 use std::path::Path;
 

@@ -6,13 +6,14 @@ use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_host::Span;
+use pasc_job::feed::{Reading, Source};
+use pasc_run::cli::PROGRAM;
 use pasc_run::cli::files::FileArgs;
 use pasc_run::cli::mode::{self, ModeName};
-use pasc_run::cli::process::ProcessArgs;
+use pasc_run::cli::run::{ReplayArgs, Studied};
 use pasc_run::explore::{Explorer, Walk};
-use pasc_run::process::TimersBy;
-use pasc_run::trace::{Generator, Shrinker, compare, convert_files, verify};
-use pasc_traces::{Files, Whose};
+use pasc_run::trace::{Generator, Reduction, compare, convert_files, verify_files};
+use pasc_traces::Whose;
 use std::path::{Path, PathBuf};
 
 #[derive(Subcommand)]
@@ -57,16 +58,16 @@ pub(crate) struct ConvertArgs {
 
 #[derive(Args)]
 pub(crate) struct VerifyArgs {
-    /// Program that declares the messages in the trace
-    program: PathBuf,
-    /// Trace to check; `-` reads stdin
-    trace: PathBuf,
+    /// Program that declares the messages in the trace [default: the job in pasc.toml]
+    #[arg(requires = "trace")]
+    program: Option<PathBuf>,
+    /// Trace to check, or with `--as` a CSV or JSON file; `-` reads stdin
+    trace: Option<PathBuf>,
     /// Print each problem as a JSON object on stdout
     #[arg(long)]
     json: bool,
-    /// Address of the process [default: the program's file name without its extension]
-    #[arg(long = "self", value_name = "ADDRESS")]
-    own: Option<String>,
+    #[command(flatten)]
+    run: Box<ReplayArgs>,
 }
 
 #[derive(Args)]
@@ -109,52 +110,106 @@ pub(crate) struct CompareArgs {
 }
 
 #[derive(Args)]
+#[command(override_usage = "pasc trace shrink [OPTIONS] [PROGRAM] [TRACE] <OUTPUT>")]
 pub(crate) struct ShrinkArgs {
-    /// Program to run
+    /// Program to run; leave it out to use the job in pasc.toml
     program: PathBuf,
-    /// Trace that leads to a runtime error, a trap or a violated invariant
-    trace: PathBuf,
+    /// Trace that leads to a runtime error, a trap or a violated invariant; a job has its own
+    trace: Option<PathBuf>,
     /// File for the smaller trace; `-` writes to stdout
     #[arg(value_name = "OUTPUT")]
-    output: PathBuf,
+    output: Option<PathBuf>,
     /// Stop the search after running the program this many times
     #[arg(long, default_value_t = 10_000, value_name = "COUNT")]
     attempts: u64,
     /// Whether to detect corruption
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     mode: ModeName,
-    /// When to fire timers
-    #[arg(long, value_enum, default_value_t = TimersBy::Trace, value_name = "WHEN")]
-    timers: TimersBy,
+    /// Seed for the program's random numbers [default: 0]
+    #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]
+    seed: Option<u64>,
     #[command(flatten)]
-    process: ProcessArgs,
+    run: Box<ReplayArgs>,
 }
 
 pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
     match command {
         TraceCommand::Generate(args) => generate(args),
-        TraceCommand::Verify(args) => with_program(&args.program, &args.own, |whose| {
-            verify(whose, &args.trace, args.json)
-        }),
+        TraceCommand::Verify(args) => {
+            let studied = Studied {
+                program: args.program.as_deref(),
+                trace: args.trace.as_deref(),
+                options: &args.run,
+                seed: None,
+            };
+            let (_, plan) = studied.plan(ModeName::Lockstep, load::program)?;
+            verify_files(plan.subjects[0].whose(), &plan.reading, args.json)
+        }
         TraceCommand::Convert(args) => with_program(&args.program, &args.own, |whose| {
-            let paths = [&args.input].into_iter().chain(&args.trace).cloned();
-            let files = Files::new(paths, args.files.options_for(&[whose.program])?);
-            convert_files(whose, files, &args.output, args.skip_malformed)
+            let source = Source {
+                files: [&args.input]
+                    .into_iter()
+                    .chain(&args.trace)
+                    .cloned()
+                    .collect(),
+                options: args.files.options_for(&[whose.program])?,
+                order: args.files.order,
+            };
+            let reading = Reading {
+                sources: vec![source],
+                folder: PathBuf::new(),
+            };
+            convert_files(whose, &reading, &args.output, args.skip_malformed)
         }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {
             compare(whose, &args.expected, &args.got)
         }),
-        TraceCommand::Shrink(args) => {
-            let program = load::runnable(&args.program, load::Build::Optimised)?;
-            let shrinker = Shrinker {
-                subject: &args.process.subject(&args.program, program)?,
-                mode: args.mode,
-                timers: args.timers,
-                attempts: args.attempts,
-            };
-            shrinker.shrink(&args.trace, &args.output)
-        }
+        TraceCommand::Shrink(args) => shrink(args),
     }
+}
+
+fn shrink(args: &ShrinkArgs) -> Result<Code, Failed> {
+    let first = args.program.as_path();
+    let (program, trace, output) = match (args.trace.as_deref(), args.output.as_deref()) {
+        (trace, Some(output)) => (Some(first), trace, output),
+        _ if first
+            .extension()
+            .is_some_and(|ending| ending == "pasc" || ending == "pascb") =>
+        {
+            return Err(Failed::usage(
+                "after a program, name a trace and a file for the smaller trace",
+            ));
+        }
+        (Some(output), None) => (None, Some(first), output),
+        (None, None) => (None, None, first),
+    };
+    // A forgotten output would make the trace the last argument.
+    if program.is_none()
+        && output
+            .metadata()
+            .is_ok_and(|found| found.is_file() && found.len() > 0)
+    {
+        return Err(Failed::usage(format!(
+            "{} exists already; name a new file for the smaller trace",
+            output.display()
+        )));
+    }
+    pasc_traces::inputs::release(output);
+    let studied = Studied {
+        program,
+        trace,
+        options: &args.run,
+        seed: args.seed,
+    };
+    let (job, plan) = studied.plan(args.mode, |file| {
+        load::runnable(file, load::Build::Optimised)
+    })?;
+    let reduction = Reduction {
+        plan: &plan,
+        attempts: args.attempts,
+        checks_each_input: !job.args.recorded.final_invariants,
+    };
+    reduction.shrink(output)
 }
 
 fn generate(args: &GenerateArgs) -> Result<Code, Failed> {

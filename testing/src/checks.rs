@@ -9,7 +9,7 @@ use pasc_snapshots::expected::Format;
 use pasc_snapshots::listing::{self, Extension};
 use std::path::{MAIN_SEPARATOR, Path};
 
-/// Compares the bytecode of a program with its listing; with `PASC_ACCEPT` in the environment the listing is written instead. The error
+/// Compares the bytecode of a program with its listing; with `PASC_ACCEPT=1` in the environment the listing is written instead. The error
 /// says what differs and what to do.
 pub fn check_listing(folder: &str, program: &str) -> Result<(), String> {
     check(folder, program, Extension::Listing)
@@ -27,7 +27,7 @@ fn check(folder: &str, program: &str, extension: Extension) -> Result<(), String
 }
 
 /// Runs a program on a trace, in every mode, and compares the run with a file of expected outputs. It also compares the program with its
-/// unoptimised build. With `PASC_ACCEPT` in the environment, the file is written instead. The error shows the difference, or what else
+/// unoptimised build. With `PASC_ACCEPT=1` in the environment, the file is written instead. The error shows the difference, or what else
 /// went wrong.
 pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> Result<(), String> {
     let [program, trace, expected] =
@@ -36,6 +36,7 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
         program,
         trace,
         expected,
+        job: None,
     };
     quietly(folder, || match saved.check_thoroughly(&review())? {
         Code::Done => Ok(()),
@@ -72,13 +73,17 @@ pub fn outputs_of(
             program,
             trace,
             expected,
+            job: None,
         }
         .transcript(&options, Format::Plain)
     })
 }
 
 fn review() -> Review {
-    let accepts = std::env::var_os("PASC_ACCEPT").is_some_and(|value| !value.is_empty());
+    let value = std::env::var("PASC_ACCEPT")
+        .unwrap_or_default()
+        .to_lowercase();
+    let accepts = !["", "0", "false", "no", "n", "off"].contains(&value.trim());
     let mut review = Review::new(accepts, false);
     review.project_command = Some("PASC_ACCEPT=1 cargo test".to_owned());
     review

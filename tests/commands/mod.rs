@@ -10,6 +10,7 @@ mod explore;
 mod files;
 mod fmt;
 mod folders;
+mod jobs;
 mod listing;
 mod overwriting;
 mod profile;

@@ -10,8 +10,7 @@ const TRACE: &str = "examples/acceptor/trace.jsonl";
 #[test]
 #[ignore = "second tier: slow"]
 fn traces_of_the_examples_are_in_order() {
-    for entry in std::fs::read_dir(crate::common::root().join("examples")).unwrap() {
-        let name = entry.unwrap().file_name().into_string().unwrap();
+    for name in crate::common::examples_with("trace.jsonl") {
         let program = program_of(&name);
         let trace = in_home(&name, "trace.jsonl");
         let ran = pasc(&["trace", "verify", &program, &trace]);

@@ -123,7 +123,8 @@ pub fn protect_inputs(output: &Path) -> Result<(), Failed> {
 }
 
 /// Whether a path such as `/dev/stdout` stands for a file that the shell has opened.
-pub(crate) fn names_descriptor(path: &Path) -> bool {
+#[doc(hidden)]
+pub fn names_descriptor(path: &Path) -> bool {
     ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc/self/fd"]
         .iter()
         .any(|start| path.starts_with(start))

@@ -5,6 +5,7 @@ use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
 use pasc_host::trace::{Host, Origin, Outcome};
 use pasc_traces::{Record, Whose};
+use pasc_vm::error::ErrorCode;
 use pasc_vm::limits::Limits;
 use pasc_vm::mirror::{Difference, Mirror};
 use pasc_vm::process::{Batch, End, Owner};
@@ -12,11 +13,28 @@ use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::RecoverError;
-use pasc_vm::{Lockstep, Plain, Value};
+use pasc_vm::{Lockstep, Plain, Program, Value};
 
 /// The most messages and timers that may follow from one line of a trace or one step of a test. A timer can set
 /// itself again forever.
 pub const MAX_CONSEQUENCES: u64 = 100_000;
+
+/// A program with the options of its process.
+pub struct Subject {
+    /// What messages call the program.
+    pub name: String,
+    pub program: Program,
+    pub options: Options,
+}
+
+impl Subject {
+    pub fn whose(&self) -> Whose<'_> {
+        Whose {
+            program: &self.program,
+            own: &self.options.own_address,
+        }
+    }
+}
 
 /// Starts a process with empty state.
 pub fn start<'p>(
@@ -74,6 +92,10 @@ pub trait Process<'p> {
     /// The ordinal of the last committed input and the number of outputs, as the state has them.
     fn last_input_and_outputs(&mut self) -> (u64, u64);
     fn commits(&self) -> u64;
+    /// The limit that an `attempt` has caught in the last input.
+    fn caught_limit(&mut self) -> Option<ErrorCode>;
+    /// Compares both copies of the whole state.
+    fn scrub(&mut self) -> Result<(), Failure>;
     /// What the last input or probe has used of the limit.
     fn instructions_used(&mut self) -> u64;
     fn set_limits(&mut self, limits: &Limits);
@@ -156,6 +178,14 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
 
     fn last_input_and_outputs(&mut self) -> (u64, u64) {
         (self.process.last_input().0, self.process.sent())
+    }
+
+    fn caught_limit(&mut self) -> Option<ErrorCode> {
+        self.process.caught_limit()
+    }
+
+    fn scrub(&mut self) -> Result<(), Failure> {
+        self.process.scrub(0..usize::MAX)
     }
 
     fn commits(&self) -> u64 {

@@ -1,28 +1,14 @@
 //! The last stage of a run: turns frames into the bytes of an output format. It depends only on those frames.
 
-use clap::ValueEnum;
+use crate::options::printing::Format;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::checksums::{NAME, Stamper};
 use pasc_traces::foreign::{CsvWriter, Looks, find_message};
-use pasc_traces::json::{self, Style};
-use pasc_traces::spelling::times::Durations;
+use pasc_traces::json::Style;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::frame::Frame;
 use pasc_vm::types::{TypeId, TypeTable};
-
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
-pub enum Format {
-    /// One JSON object per line, with the receiver, type, body and checksum
-    #[default]
-    Jsonl,
-    /// One JSON object per line, with only the message's fields
-    Bodies,
-    /// A header, and one row per message; all messages must have one type
-    Csv,
-    /// The binary frames that are sent over the network
-    Frames,
-}
 
 /// Which outputs to print, and how.
 #[derive(Default)]
@@ -30,7 +16,7 @@ pub struct Printing {
     pub format: Format,
     /// The types of the messages to print; all if it is empty.
     pub only: Vec<String>,
-    pub durations: Durations,
+    pub looks: Looks,
     pub keeps_formulas: bool,
     pub has_checksums: bool,
 }
@@ -43,7 +29,7 @@ impl Printing {
 
     pub fn style(&self) -> Style {
         match self.format {
-            Format::Bodies | Format::Csv => Style::Readable(self.durations),
+            Format::Bodies | Format::Csv => self.looks.style(),
             Format::Jsonl | Format::Frames => Style::Plain,
         }
     }
@@ -51,7 +37,7 @@ impl Printing {
 
 pub struct Printer {
     format: Format,
-    style: Style,
+    looks: Looks,
     /// Whether lines say who sent them.
     names_sender: bool,
     /// The fingerprints of the messages to print; all if it is empty.
@@ -67,16 +53,10 @@ impl Printer {
     pub fn new(printing: &Printing, processes: &[Whose]) -> Result<Printer, Failed> {
         let mut printer = Printer {
             format: printing.format,
-            style: printing.style(),
+            looks: printing.looks.clone(),
             names_sender: processes.len() > 1,
             only: Vec::new(),
-            csv: CsvWriter::new(
-                Looks {
-                    durations: printing.durations,
-                    ..Looks::default()
-                },
-                !printing.keeps_formulas,
-            ),
+            csv: CsvWriter::new(printing.looks.clone(), !printing.keeps_formulas),
             columns: None,
             text: String::new(),
         };
@@ -95,12 +75,17 @@ impl Printer {
                 "`--checksums` adds `{NAME}`, but a message already has a field of that name; rename it, or use `--output jsonl`"
             )));
         }
+        if printing.has_checksums && printing.format == Format::Frames {
+            return Err(Failed::usage(
+                "`--checksums` needs lines of text; each frame already has its number and a checksum of all its bytes",
+            ));
+        }
         for name in &printing.only {
             let found = processes.iter().map(|whose| {
                 Ok::<_, String>((&whose.program.types, find_message(whose.program, name)?))
             });
             if let Some(Err(why)) = found.clone().reduce(Result::or) {
-                return Err(Failed::usage(format!("`--only`: {why}")));
+                return Err(Failed::usage(why));
             }
             for (types, record) in found.flatten() {
                 printer.only.push(types.fingerprint(record));
@@ -110,6 +95,15 @@ impl Printer {
             }
         }
         Ok(printer)
+    }
+
+    pub fn takes(&self, frame: &Frame) -> bool {
+        self.only.is_empty() || self.only.contains(&frame.fingerprint)
+    }
+
+    /// Whether this is CSV without even a header, because no message has told its columns.
+    pub fn lacks_header(&self) -> bool {
+        self.format == Format::Csv && self.columns.is_none()
     }
 
     /// What to print for a frame with these bytes.
@@ -129,20 +123,15 @@ impl Printer {
                 .ok_or_else(damaged)
         };
         match self.format {
-            _ if !self.only.is_empty() && !self.only.contains(&frame.fingerprint) => {}
+            _ if !self.takes(frame) => {}
             Format::Frames => return Ok(bytes),
             Format::Jsonl => {
                 jsonl::push_output_line(whose, frame, bytes, self.names_sender, &mut self.text)
             }
             Format::Bodies => {
-                json::write_body(
-                    self.style,
-                    &program.types,
-                    record()?,
-                    frame.body,
-                    &mut self.text,
-                )
-                .ok_or_else(damaged)?;
+                self.looks
+                    .push_body(&program.types, record()?, frame.body, &mut self.text)
+                    .ok_or_else(damaged)?;
                 self.text.push('\n');
             }
             Format::Csv => {

@@ -16,11 +16,11 @@ use std::io::Write;
 use std::path::PathBuf;
 
 /// A folder in which commands run.
-struct Desk(PathBuf);
+pub(super) struct Desk(pub(super) PathBuf);
 
 impl Desk {
     /// With the program `main.pasc`.
-    fn new(name: &str, program: &str) -> Desk {
+    pub(super) fn new(name: &str, program: &str) -> Desk {
         let desk = Desk(folder(&format!("files_{name}")));
         desk.write("main.pasc", program);
         desk
@@ -37,15 +37,15 @@ impl Desk {
         desk
     }
 
-    fn write(&self, name: &str, content: impl AsRef<[u8]>) {
+    pub(super) fn write(&self, name: &str, content: impl AsRef<[u8]>) {
         file(&self.0, name, content);
     }
 
-    fn text(&self, name: &str) -> String {
+    pub(super) fn text(&self, name: &str) -> String {
         std::fs::read_to_string(self.0.join(name)).unwrap()
     }
 
-    fn pasc(&self, line: &str) -> Ran {
+    pub(super) fn pasc(&self, line: &str) -> Ran {
         Ran::of(
             command(&Vec::from_iter(line.split_whitespace()))
                 .current_dir(&self.0)
@@ -55,7 +55,7 @@ impl Desk {
     }
 
     #[track_caller]
-    fn must(&self, line: &str) -> Ran {
+    pub(super) fn must(&self, line: &str) -> Ran {
         let ran = self.pasc(line);
         assert_eq!(ran.code, 0, "{line}: {}", ran.err);
         ran

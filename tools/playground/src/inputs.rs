@@ -1,58 +1,64 @@
 //! Reads the inputs of the page: a trace, or CSV as `pasc run --as` reads it.
 
-use pasc_traces::foreign::Options;
-use pasc_traces::{Files, Reader, Record, Whose, jsonl};
-use std::error::Error;
+use pasc_job::feed::Feed;
+use pasc_job::machine::Subject;
+use pasc_job::options::schedule::TimersBy;
+use pasc_job::plan::Plan;
+use pasc_job::replay::Kept;
+use pasc_traces::intake::Opener;
+use pasc_traces::{Problem, Step, Whose, jsonl};
+use pasc_vm::Options;
 use std::io::Cursor;
+use std::path::Path;
 use std::rc::Rc;
 
 /// An error starts with this name and a line number, so that the page can mark the line.
 const FILE_NAME: &str = "inputs";
 
-#[derive(Default)]
-pub(crate) struct Inputs {
-    pub(crate) records: Vec<Record>,
-    /// Each record as a line of a trace.
-    pub(crate) lines: Vec<String>,
-    /// What the reader has detected or skipped.
-    pub(crate) notes: Vec<String>,
+/// With a `message`, the inputs are CSV, and each row is that message.
+pub(crate) fn plan(whose: Whose, message: Option<&str>) -> Plan {
+    let subject = Subject {
+        name: whose.own.to_owned(),
+        program: whose.program.clone(),
+        options: Options::reproducible(whose.own).sealed(),
+    };
+    let mut plan = Plan::of_trace(vec![subject], Path::new(FILE_NAME));
+    if let Some(message) = message {
+        plan.reading.sources[0].options.message = Some(message.to_owned());
+        plan.is_service = true;
+        plan.timers = TimersBy::Auto;
+    }
+    plan
 }
 
-impl Inputs {
-    pub(crate) fn from_trace(text: &str, whose: Whose) -> Result<Inputs, String> {
-        let mut codec = jsonl::Codec::new(whose);
-        let mut inputs = Inputs::default();
-        for (number, line) in (1..).zip(text.lines()) {
-            let record = codec.read(line.as_bytes());
-            if let Some(record) = record.map_err(|why| format!("{FILE_NAME}:{number}: {why}"))? {
-                inputs.records.push(record);
-                inputs.lines.push(line.to_owned());
-            }
-        }
-        Ok(inputs)
-    }
+pub(crate) fn feed<'a>(plan: &'a Plan, text: &str) -> Result<Feed<'a>, Problem> {
+    let bytes: Rc<[u8]> = text.as_bytes().into();
+    let open: Opener = Rc::new(move |_| Ok(Box::new(Cursor::new(bytes.clone()))));
+    Feed::open(&plan.reading, plan.processes(), open).map_err(Problem::Broken)
+}
 
-    /// Reads each row as `message`.
-    pub(crate) fn from_csv(
-        text: &str,
-        message: &str,
-        whose: Whose,
-    ) -> Result<Inputs, Box<dyn Error>> {
-        let options = Options {
-            message: Some(message.to_owned()),
-            ..Options::default()
-        };
-        let bytes: Rc<[u8]> = text.as_bytes().into();
-        let mut files = Files::new([FILE_NAME.into()], options);
-        files.open = Rc::new(move |_| Ok(Box::new(Cursor::new(bytes.clone()))));
-        let mut reader = Reader::open_files(files, vec![whose])?.kept_in_memory();
-        let mut codec = jsonl::Codec::new(whose);
-        let mut inputs = Inputs::default();
-        while let Some(record) = reader.read()? {
-            inputs.lines.push(codec.write(&record));
-            inputs.records.push(record);
+/// Each record as a line of a trace: as it is written, if it has a line of its own.
+pub(crate) fn lines(plan: &Plan, text: &str) -> Result<Vec<String>, Problem> {
+    let mut feed = feed(plan, text)?;
+    let mut kept = Kept::default();
+    loop {
+        match feed.step()? {
+            Step::Record(_, record) => kept.push(record, &feed)?,
+            Step::Skipped => {}
+            Step::End => break,
         }
-        inputs.notes = reader.parser().remarks().lines;
-        Ok(inputs)
     }
+    let objects = text
+        .lines()
+        .filter(|line| pasc_traces::json::parse(line).is_ok_and(|json| json.is_object()));
+    let written = Vec::from_iter(objects.map(str::to_owned));
+    if written.len() == kept.records.len() && !plan.reading.is_foreign() {
+        return Ok(written);
+    }
+    let mut codec = jsonl::Codec::new(plan.subjects[0].whose());
+    Ok(kept
+        .records
+        .iter()
+        .map(|record| codec.write(record))
+        .collect())
 }

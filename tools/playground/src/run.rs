@@ -1,13 +1,14 @@
 //! Runs a program on a trace as `pasc run` does, and flips a bit of its state on the way.
 
-use crate::inputs::Inputs;
+use crate::inputs;
 use crate::state::{Variable, variables};
 use crate::testing::debug_lines;
-use pasc_host::trace::{Host, Origin, Outcome, start_before};
-use pasc_traces::{Record, Whose, jsonl};
+use pasc_host::trace::{Host, Origin, Outcome};
+use pasc_job::replay::{Halt, Replay};
+use pasc_traces::{Whose, jsonl};
 use pasc_vm::extension::observer::{self, Values};
 use pasc_vm::process::{Failure, Location, Mode};
-use pasc_vm::{Lockstep, Options, Plain, Program};
+use pasc_vm::{Lockstep, Plain, Program};
 use serde::{Deserialize, Serialize};
 
 /// More output than this would make the page slow.
@@ -85,53 +86,70 @@ impl Settings {
     }
 
     fn run_in<M: Mode + 'static>(&self, whose: Whose) -> Result<Report, String> {
-        let Inputs {
-            records,
-            lines,
-            notes,
-        } = self.inputs(whose)?;
-        let options = &Options::reproducible(whose.own).sealed();
+        let plan = inputs::plan(whose, self.message.as_deref());
+        let lines = inputs::lines(&plan, &self.trace).map_err(|problem| problem.to_string())?;
+        let feed = inputs::feed(&plan, &self.trace).map_err(|problem| problem.to_string())?;
+        let options = &plan.subjects[0].options;
         let mut host = Host::<M>::start(Origin { whose, options }).map_err(|it| it.to_string())?;
         if self.mode == Protection::Repair {
             host.process.enable_repair();
         }
         let mut report = Report {
-            inputs: records.len(),
+            inputs: lines.len(),
             trace: lines,
-            notes,
             // A check reads the state, so it would find a flipped bit earlier than a server does.
             checks_invariants: self.flip.is_none(),
             ..Report::default()
         };
-        let start = start_before(records.iter().find(|it| it.is_intact())).filter(|_| host.starts);
-        let inputs = [start].into_iter().chain(records.into_iter().map(Some));
-        for (input, record) in inputs.enumerate() {
-            let mut result = record.map_or(Ok(()), |it| report.handle(input, &mut host, it));
-            result = result.and_then(|()| report.check_invariants(input, &mut host));
-            if input == self.after.min(report.inputs) {
-                result = result.and_then(|()| self.intervene(&mut host, &mut report));
-            }
-            if let Err(failure) = result {
-                report.add(input, Kind::Trap, failure.to_string());
-                return Ok(report);
-            }
-            if report.lines.len() > MAX_LINES || report.bytes > MAX_BYTES {
+        let mut replay = Replay::new(&plan, feed);
+        let mut input = 0;
+        match self.replay(&mut replay, &mut host, &mut report, &mut input) {
+            Ok(()) if report.is_full() => {
                 return Err(format!(
                     "input {input}: too much output for this page; use `pasc run`"
                 ));
             }
+            Ok(()) => report.scrub(&mut host),
+            Err(Halt::Stopped(_, failure)) => report.add(input, Kind::Trap, failure.to_string()),
+            Err(Halt::Trace(problem)) => return Err(problem.to_string()),
+            Err(Halt::Other(failed)) => return Err(failed.text),
         }
-        report.scrub(&mut host);
+        report.notes = replay.schedule.feed.remarks().lines;
+        report.notes.extend(
+            replay
+                .doubts
+                .iter()
+                .map(|doubt| format!("warning: {}", doubt.text)),
+        );
         Ok(report)
     }
 
-    fn inputs(&self, whose: Whose) -> Result<Inputs, String> {
-        match &self.message {
-            Some(message) => {
-                Inputs::from_csv(&self.trace, message, whose).map_err(|error| error.to_string())
+    /// `input` counts the records. Timers, messages to `self` and `on end` belong to the record before them.
+    fn replay<M: Mode + 'static>(
+        &self,
+        replay: &mut Replay,
+        host: &mut Host<M>,
+        report: &mut Report,
+        input: &mut usize,
+    ) -> Result<(), Halt> {
+        let stopped = |failure| Halt::Stopped(String::new(), failure);
+        let mut flips_after = Some(self.after.min(report.inputs));
+        while !report.is_full() {
+            let has_ended = replay.advance()?.is_none();
+            let schedule = &replay.schedule;
+            if has_ended || schedule.input.is_record || schedule.is_ending() {
+                report.check_invariants(*input, host).map_err(stopped)?;
+                if flips_after.take_if(|after| after == input).is_some() {
+                    self.intervene(host, report).map_err(stopped)?;
+                }
             }
-            None => Inputs::from_trace(&self.trace, whose),
+            if has_ended {
+                break;
+            }
+            *input = schedule.counts.records as usize;
+            report.handle(*input, host, replay)?;
         }
+        Ok(())
     }
 
     fn intervene<M: Mode>(&self, host: &mut Host<M>, report: &mut Report) -> Result<(), Failure> {
@@ -148,6 +166,10 @@ impl Settings {
 }
 
 impl Report {
+    fn is_full(&self) -> bool {
+        self.lines.len() > MAX_LINES || self.bytes > MAX_BYTES
+    }
+
     fn add(&mut self, input: usize, kind: Kind, text: String) {
         self.bytes += text.len();
         self.lines.push(Line { input, kind, text });
@@ -157,9 +179,9 @@ impl Report {
         &mut self,
         input: usize,
         host: &mut Host<M>,
-        record: Record,
-    ) -> Result<(), Failure> {
-        let (outcome, observed) = observer::collect(|| host.handle(&host.fired(record)));
+        replay: &mut Replay,
+    ) -> Result<(), Halt> {
+        let (outcome, observed) = observer::collect(|| replay.run(host));
         self.add_repairs(input, host);
         self.add_debug(input, observed.values);
         match outcome? {

@@ -39,20 +39,31 @@ impl<'p> Profile<'p> {
         mode: ModeName,
         skipped: usize,
     ) -> Result<Self, Failed> {
-        let (program, options) = (&subject.program, &subject.options);
-        let inputs = subject.inputs(trace)?;
+        Profile::of_inputs(subject, &subject.inputs(trace)?, mode, skipped)
+    }
+
+    /// Like [`Profile::measure_after`], for the inputs that the process gets in some run.
+    #[doc(hidden)]
+    pub fn of_inputs(
+        subject: &'p Subject,
+        inputs: &[pasc_traces::Record],
+        mode: ModeName,
+        skipped: usize,
+    ) -> Result<Self, Failed> {
+        let Subject {
+            program, options, ..
+        } = subject;
         if inputs.len() <= skipped {
-            let problem = "the trace has no inputs to profile";
-            return Err(Failed::file(trace.display(), problem));
+            return Err(Failed::io("the trace has no inputs to profile"));
         }
-        let times = in_mode!(mode, pasc_vm::M => time::measure::<M>(program, options, &inputs))?;
+        let times = in_mode!(mode, pasc_vm::M => time::measure::<M>(program, options, inputs))?;
         let mut adding = shares::Adding::new(program);
         let add = &mut |index: usize, steps: &[count::Step]| {
             if index >= skipped {
                 adding.add(steps, times[index]);
             }
         };
-        in_mode!(mode, pasc_vm_probed::M => count::count::<M>(program, options, &inputs, add))?;
+        in_mode!(mode, pasc_vm_probed::M => count::count::<M>(program, options, inputs, add))?;
         Ok(Profile {
             program,
             shares: adding.finish(),

@@ -2,10 +2,13 @@
 
 use clap::ValueEnum;
 use pasc_console::exit::Failed;
-use pasc_host::config::ModeName;
-use pasc_host::trace::{Host, start_before};
-pub(crate) use pasc_job::machine::{MAX_CONSEQUENCES, Machines, Process, resume, start};
-use pasc_traces::{Reader, Record, Whose, jsonl};
+use pasc_host::trace::Host;
+pub(crate) use pasc_job::machine::{MAX_CONSEQUENCES, Process, resume, start};
+use pasc_job::options::schedule;
+use pasc_job::plan::Plan;
+use pasc_job::replay::Replay;
+use pasc_job::world::start_machines;
+use pasc_traces::{Record, Whose};
 use pasc_vm::Program;
 use pasc_vm::process::{Failure, Mode, Options, StartError};
 use std::path::Path;
@@ -17,6 +20,15 @@ pub enum TimersBy {
     Trace,
     /// Fire each timer at its deadline, according to the timestamps in the trace
     Auto,
+}
+
+impl TimersBy {
+    pub(crate) fn of_plan(self) -> schedule::TimersBy {
+        match self {
+            TimersBy::Trace => schedule::TimersBy::Trace,
+            TimersBy::Auto => schedule::TimersBy::Auto,
+        }
+    }
 }
 
 /// Evaluates an expression with `$M` as the mode's type in `pasc_vm` or `pasc_vm_probed`.
@@ -53,34 +65,19 @@ impl Subject {
         Whose { program, own }
     }
 
-    pub(crate) fn start(&self, mode: ModeName) -> Result<Box<dyn Process<'_> + '_>, Failed> {
-        start(mode, self.whose(), &self.options).map_err(|error| not_started(&self.name, &error))
+    pub(crate) fn of_plan(&self) -> pasc_job::machine::Subject {
+        pasc_job::machine::Subject {
+            name: self.name.clone(),
+            program: self.program.clone(),
+            options: self.options.clone(),
+        }
     }
 
     /// Runs a trace once, and returns exactly what the process was given: its start, and timers with their orders.
     /// Inputs that fail or are refused are among them.
     pub fn inputs(&self, trace: &Path) -> Result<Vec<Record>, Failed> {
-        let mut trace = Reader::open(trace, self.whose())?.kept_in_memory();
-        let started = start(ModeName::Lockstep, self.whose(), &self.options);
-        let mut process = started.map_err(|error| not_started(&self.program.name, &error))?;
-        let mut must_start = jsonl::starts(&self.program);
-        let mut inputs = Vec::new();
-        loop {
-            let record = trace.read()?;
-            let is_last = record.is_none();
-            let starts =
-                record.as_ref().is_none_or(Record::is_intact) && std::mem::take(&mut must_start);
-            let start = starts.then(|| start_before(record.as_ref())).flatten();
-            for record in start.into_iter().chain(record) {
-                let record = process.fired(record);
-                let handled = process.handle(&record);
-                handled.map_err(|failure| ended(&trace.place(), &failure))?;
-                inputs.push(record);
-            }
-            if is_last {
-                return Ok(inputs);
-            }
-        }
+        let plan = Plan::of_trace(vec![self.of_plan()], trace);
+        Ok(Replay::open(&plan)?.inputs(&mut start_machines(&plan, None)?)?)
     }
 }
 

@@ -177,6 +177,18 @@ pub fn is_test_file(path: &Path) -> bool {
     name.ends_with(SourceFile::TEST_ENDING.as_bytes())
 }
 
+/// Whether a file has an extension of traces or of other systems' records.
+pub(crate) fn may_be_trace(file: &Path) -> bool {
+    const EXTENSIONS: [&str; 9] = [
+        "jsonl", "json", "ndjson", "csv", "tsv", "psv", "txt", "log", "gz",
+    ];
+    file.extension().is_some_and(|own| {
+        EXTENSIONS
+            .iter()
+            .any(|known| own.eq_ignore_ascii_case(known))
+    })
+}
+
 /// The source files in a folder, sorted.
 pub fn sources(folder: &Path) -> Vec<PathBuf> {
     let entries = Path::new(".").join(folder).read_dir().into_iter().flatten();

@@ -1,6 +1,7 @@
-//! The options for reading other systems' files, which `pasc run`, `pasc trace convert` and `pasc new --sample` share.
+//! The options for reading other systems' files. Each input of a job has its own.
 
-use clap::Args;
+use super::words;
+use clap::{Args, ValueEnum};
 use pasc_console::exit::Failed;
 use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, find_message};
 use pasc_traces::near::did_you_mean;
@@ -10,6 +11,7 @@ use pasc_traces::spelling::{Setting, names};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Type, TypeId};
+use serde::Serialize;
 
 const FILES: &str = "Options for other systems' files";
 
@@ -43,18 +45,27 @@ const UNITS: [(&str, i64); 7] = [
     ("ns", 1),
 ];
 
+/// How to put the records of an input in order.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Order {
+    /// Sort the records of all files by time; equal times keep their order
+    Time,
+    /// Reverse each file, and then sort by time
+    NewestFirst,
+}
+
 // The values stay text, so that a snapshot can record them as they were given.
-#[derive(Args, Clone, Default, PartialEq)]
+#[derive(Args, Serialize, Clone, Default, PartialEq)]
+#[serde(rename_all = "kebab-case")]
 pub struct FileArgs {
     /// Read each record of a CSV, TSV or JSON file as this message
     #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
+    #[serde(rename = "as")]
     pub message: Option<String>,
     /// Instead of `--as`: take each record's message from this field
     #[arg(long, value_name = "COLUMN", conflicts_with = "message", help_heading = FILES)]
     pub type_field: Option<String>,
-    /// Pass each malformed record to this message, whose fields take `@file`, `@line`, `@text` or `@reason`
-    #[arg(long, value_name = "MESSAGE", help_heading = FILES)]
-    malformed_as: Option<String>,
     /// Take `now` from this field; repeat the option for a date and a time of day in two columns
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     pub time_field: Vec<String>,
@@ -64,36 +75,9 @@ pub struct FileArgs {
     /// Take the message's fields from this object inside each record
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     body_field: Option<String>,
-    /// Fill a field from this column: a name, a number from 1, a path such as `data.object.id`, or `@file`, `@line` or `@text`
-    #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES)]
-    pub column: Vec<String>,
     /// Read the records from this array inside a JSON object, such as `data.items`
     #[arg(long, value_name = "PATH", help_heading = FILES)]
     pub records: Option<String>,
-    /// Decimal mark of numbers such as `1,250`: `point` or `comma`
-    #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
-    pub decimal_mark: Vec<String>,
-    /// Allow this currency or unit before or after a number
-    #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES)]
-    pub symbol: Vec<String>,
-    /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
-    #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES)]
-    pub date_order: Vec<String>,
-    /// Also read times in this `strftime` format, such as `%Y%m%d`
-    #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
-    date_format: Vec<String>,
-    /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
-    #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES)]
-    time_unit: Vec<String>,
-    /// Zone of times that name none, such as `+01:00` [default: UTC]
-    #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES)]
-    utc_offset: Vec<String>,
-    /// Read this text as a missing value, such as `NA`
-    #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
-    pub null: Vec<String>,
-    /// Encoding, such as `windows-1251` [default: detect UTF-8, UTF-16 or Windows-1252]
-    #[arg(long, value_name = "NAME", help_heading = FILES)]
-    encoding: Option<String>,
     /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
     #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
     pub delimiter: Option<String>,
@@ -115,6 +99,39 @@ pub struct FileArgs {
     /// Read the cells that a short row lacks as empty
     #[arg(long, help_heading = FILES)]
     short_rows: bool,
+    /// Encoding, such as `windows-1251` [default: detect UTF-8, UTF-16 or Windows-1252]
+    #[arg(long, value_name = "NAME", help_heading = FILES)]
+    encoding: Option<String>,
+    /// Decimal mark of numbers such as `1,250`: `point` or `comma`
+    #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
+    pub decimal_mark: Vec<String>,
+    /// Allow this currency or unit before or after a number
+    #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES)]
+    pub symbol: Vec<String>,
+    /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
+    #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES)]
+    pub date_order: Vec<String>,
+    /// Also read times in this `strftime` format, such as `%Y%m%d`
+    #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
+    date_format: Vec<String>,
+    /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
+    #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES)]
+    time_unit: Vec<String>,
+    /// Zone of times that name none, such as `+01:00` [default: UTC]
+    #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES)]
+    utc_offset: Vec<String>,
+    /// Read this text as a missing value, such as `NA`
+    #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
+    pub null: Vec<String>,
+    /// Fill a field from this column: a name, a number from 1, a path such as `data.object.id`, or `@file`, `@line` or `@text`
+    #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES)]
+    pub column: Vec<String>,
+    /// Put the records in order before they run, in memory
+    #[arg(long, value_enum, help_heading = FILES)]
+    pub order: Option<Order>,
+    /// Pass each malformed record to this message, whose fields `file`, `line`, `text` and `reason` describe it
+    #[arg(long, value_name = "MESSAGE", help_heading = FILES)]
+    malformed_as: Option<String>,
 }
 
 /// An option about values: its name, what was given, and how to read that.
@@ -160,73 +177,47 @@ impl FileArgs {
         ]
     }
 
-    /// The given options about the layout of a file, which a trace has no use for.
-    fn layout_words(&self) -> Vec<String> {
-        let skipped = self.skip_lines.map(|count| count.to_string());
-        let valued = [
-            ("--as", self.message.as_slice()),
-            ("--type-field", self.type_field.as_slice()),
-            ("--malformed-as", self.malformed_as.as_slice()),
-            ("--time-field", &self.time_field),
-            ("--sender-field", self.sender_field.as_slice()),
-            ("--body-field", self.body_field.as_slice()),
-            ("--records", self.records.as_slice()),
-            ("--delimiter", self.delimiter.as_slice()),
-            ("--skip-lines", skipped.as_slice()),
-            ("--footer", self.footer.as_slice()),
-        ];
-        let switches = [
-            ("--no-header", self.no_header),
-            ("--no-quotes", self.no_quotes),
-            ("--keep-spaces", self.keep_spaces),
-            ("--short-rows", self.short_rows),
-        ];
-        let switches = switches
-            .into_iter()
-            .filter(|(_, is_on)| *is_on)
-            .map(|(name, _)| name.to_owned());
-        valued
-            .into_iter()
-            .flat_map(words_of)
-            .chain(switches)
-            .collect()
-    }
-
-    fn field_words(&self) -> Vec<String> {
-        let values = self.value_options().map(|(name, given, _)| (name, given));
-        values
-            .into_iter()
-            .chain([("--column", &self.column[..])])
-            .flat_map(words_of)
-            .collect()
-    }
-
-    /// The given options, each as one argument.
-    pub fn words(&self) -> Vec<String> {
-        [
-            self.layout_words(),
-            words_of(("--encoding", self.encoding.as_slice())),
-            self.field_words(),
-        ]
-        .concat()
-    }
-
-    /// The options, checked against the programs of a run. An option that could have no effect is refused.
-    pub fn options_for(&self, programs: &[&Program]) -> Result<Options, Failed> {
-        let mut unusable = self.layout_words();
+    /// Refuses an option that could have no effect.
+    fn refuse_unusable(&self, programs: &[&Program]) -> Result<(), Failed> {
+        if self.is_foreign() {
+            if self.order == Some(Order::Time) && self.time_field.is_empty() {
+                return Err(Failed::usage("`--order time` needs `--time-field COLUMN`"));
+            }
+            return Ok(());
+        }
+        let mut usable = vec!["encoding", "order"];
         if programs
             .iter()
-            .all(|program| Marks::of(program).open.is_empty())
+            .any(|program| !Marks::of(program).open.is_empty())
         {
-            unusable.extend(self.field_words());
+            usable.push("column");
+            usable.extend(
+                self.value_options()
+                    .map(|(option, ..)| words::name_of(option)),
+            );
         }
-        if let Some(word) = unusable.first().filter(|_| !self.is_foreign()) {
-            return Err(Failed::usage(format!(
+        match words::of(self)
+            .iter()
+            .find(|word| !usable.contains(&words::name_of(word)))
+        {
+            Some(word) => Err(Failed::usage(format!(
                 "`{word}` is for other systems' files, so it needs `--as MESSAGE` or `--type-field COLUMN`"
-            )));
+            ))),
+            None => Ok(()),
         }
-        if let Some((name, program)) = self.message.as_ref().zip(programs.first()) {
-            find_message(program, name).map_err(|why| Failed::usage(format!("`--as`: {why}")))?;
+    }
+
+    /// The options, checked against the programs of a run.
+    pub fn options_for(&self, programs: &[&Program]) -> Result<Options, Failed> {
+        self.refuse_unusable(programs)?;
+        for (option, name) in [
+            ("--as", &self.message),
+            ("--malformed-as", &self.malformed_as),
+        ] {
+            if let Some((name, program)) = name.as_ref().zip(programs.first()) {
+                find_message(program, name)
+                    .map_err(|why| Failed::usage(format!("`{option}`: {why}")))?;
+            }
         }
         let options = self.options()?;
         let is_time =
@@ -237,19 +228,10 @@ impl FileArgs {
             .iter()
             .filter_map(|(field, _)| field.as_ref());
         let columns = options.fields.columns.iter().map(|(field, _)| field);
-        let named = Vec::from_iter(settings.filter(|field| !is_time(field)).chain(columns));
-        let known = Vec::from_iter(
-            programs
-                .iter()
-                .filter(|_| !named.is_empty())
-                .flat_map(|program| field_names(program)),
-        );
-        if let Some(unknown) = named.into_iter().find(|field| !known.contains(field)) {
-            let hint = did_you_mean(unknown, known.iter().map(String::as_str));
-            return Err(Failed::usage(format!(
-                "the program has no field `{unknown}`; in an option, the name before `=` is that of the program's field{hint}"
-            )));
-        }
+        check_fields(
+            programs,
+            settings.filter(|field| !is_time(field)).chain(columns),
+        )?;
         Ok(options)
     }
 
@@ -260,8 +242,7 @@ impl FileArgs {
         let mut fields = FieldOptions::default();
         for (option, given, read) in self.value_options() {
             for text in given {
-                let (field, value) = super::assignment(text)
-                    .map_or((None, text.clone()), |(field, value)| (Some(field), value));
+                let (field, value) = super::by_field(text);
                 fields.settings.push((
                     field,
                     read(&value).map_err(|expected| wrong(option, &value, &expected))?,
@@ -294,11 +275,11 @@ impl FileArgs {
         Ok(Options {
             message: self.message.clone(),
             type_field: self.type_field.clone(),
-            malformed_as: self.malformed_as.clone(),
             time_fields: self.time_field.clone(),
             sender_field: self.sender_field.clone(),
             body_field: self.body_field.clone(),
             records: self.records.clone(),
+            malformed_as: self.malformed_as.clone(),
             encoding: encoding.transpose()?,
             table: TableOptions {
                 delimiter: delimiter.transpose()?,
@@ -314,11 +295,21 @@ impl FileArgs {
     }
 }
 
-fn words_of((option, values): (&str, &[String])) -> Vec<String> {
-    values
-        .iter()
-        .map(|value| format!("{option}={value}"))
-        .collect()
+/// Refuses a name that is no field of these programs.
+pub(super) fn check_fields<'n>(
+    programs: &[&Program],
+    names: impl IntoIterator<Item = &'n String>,
+) -> Result<(), Failed> {
+    let known = std::cell::LazyCell::new(|| {
+        Vec::from_iter(programs.iter().flat_map(|program| field_names(program)))
+    });
+    let Some(unknown) = names.into_iter().find(|name| !known.contains(name)) else {
+        return Ok(());
+    };
+    let hint = did_you_mean(unknown, known.iter().map(String::as_str));
+    Err(Failed::usage(format!(
+        "the program has no field `{unknown}`; in an option, the name before `=` is that of the program's field{hint}"
+    )))
 }
 
 /// The error lists the choices.

@@ -1,11 +1,136 @@
-//! The options of a run.
+//! The options of a run. One field declares an option for the command line, for job files and for snapshots.
+//!
+//! No option has a default here, so that an option that was not given leaves the job file's setting alone.
 
 pub mod files;
 pub mod mode;
 pub mod params;
+pub mod printing;
+pub mod schedule;
+pub mod words;
 
-/// A heading in the help.
+use clap::Args;
+use clap::builder::PossibleValuesParser;
+use files::FileArgs;
+use mode::ModeName;
+use pasc_traces::doubt::Cause;
+use printing::{Format, PrintArgs};
+use schedule::ScheduleArgs;
+use serde::Serialize;
+
+/// Headings in the help.
 pub const PROGRAM: &str = "Program options";
+pub const FAULTS: &str = "Fault options";
+
+// All options that a job file can set. A doc comment here would replace the description of the command.
+#[derive(Args, Serialize, Clone, Default, PartialEq)]
+pub struct JobArgs {
+    /// Format for printing the messages that the program sends [default: jsonl]
+    #[arg(long, alias = "stdout", value_enum, value_name = "FORMAT")]
+    pub output: Option<Format>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub print: PrintArgs,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub recorded: RecordedArgs,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub protection: ProtectionArgs,
+}
+
+// The options that can change the verdict of a test. A snapshot records them, in this order.
+#[derive(Args, Serialize, Clone, Default, PartialEq)]
+#[serde(rename_all = "kebab-case")]
+pub struct RecordedArgs {
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub program: ProgramArgs,
+    /// Run an additional process, which can exchange messages with the others; can be repeated
+    #[arg(long, value_name = "ADDRESS=PROGRAM", value_parser = placement, help_heading = PROGRAM)]
+    pub process: Vec<(String, String)>,
+    /// Seed for the program's random numbers [default: 0]
+    #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]
+    pub seed: Option<u64>,
+    /// Pretend that the process has lost its state and restarted this many times; its messages contain this number [default: 0]
+    #[arg(long, value_name = "COUNT", help_heading = PROGRAM)]
+    pub incarnation: Option<u64>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub schedule: ScheduleArgs,
+    /// Check the invariants after every message and stop at the first violation
+    #[arg(long = "invariants", alias = "check", overrides_with = "check")]
+    pub check: bool,
+    /// With `--expect`: check the invariants only at the end, instead of after every message
+    #[arg(long)]
+    pub final_invariants: bool,
+    /// Fail at the first doubt that the result is whole and right, as a job does
+    #[arg(long)]
+    pub strict: bool,
+    /// Accept the doubts that have this cause; can be repeated
+    #[arg(long, value_name = "CAUSE", value_delimiter = ',', value_parser = causes())]
+    pub allow: Vec<String>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub files: FileArgs,
+    /// Print only the messages of this type; can be repeated
+    #[arg(long, value_name = "MESSAGE")]
+    pub only: Vec<String>,
+}
+
+#[derive(Args, Serialize, Clone, Default, PartialEq)]
+pub struct ProgramArgs {
+    /// Address of the process [default: the program's file name without its extension]
+    #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
+    #[serde(rename = "self")]
+    pub own: Option<String>,
+    /// Set a parameter of the program
+    ///
+    /// Write a duration as `3d`, `bytes` as text or as `hex:00ff`, and collections and records as JSON. If you run several
+    /// processes, ADDRESS/NAME=VALUE sets the parameter only for the process with this address.
+    #[arg(long, verbatim_doc_comment, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
+    pub param: Vec<(String, String)>,
+    /// Set a limit of the virtual machine, such as `outputs=100`
+    ///
+    /// The limits are instructions, call_depth, message_bytes, outputs, temporary_words and state_words.
+    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
+    pub limit: Vec<(String, String)>,
+}
+
+#[derive(Args, Serialize, Clone, Default, PartialEq)]
+#[serde(rename_all = "kebab-case")]
+pub struct ProtectionArgs {
+    /// Whether to detect corruption; repeat the option to run the trace in each mode [default: hardened]
+    #[arg(long, value_parser = mode::parser())]
+    pub mode: Vec<ModeName>,
+    /// Repair a damaged copy of the state, as a node does, instead of trapping
+    #[arg(long, help_heading = FAULTS)]
+    pub repair: bool,
+    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
+    #[arg(long, help_heading = FAULTS)]
+    pub two_cores: bool,
+}
+
+impl ProtectionArgs {
+    pub fn modes(&self) -> &[ModeName] {
+        match &self.mode[..] {
+            [] => &[ModeName::Lockstep],
+            given => given,
+        }
+    }
+}
+
+fn causes() -> PossibleValuesParser {
+    Cause::ALL.iter().map(|cause| cause.name()).into()
+}
+
+/// Splits `[FIELD=]VALUE`.
+fn by_field(text: &str) -> (Option<String>, String) {
+    match assignment(text) {
+        Ok((field, value)) => (Some(field), value),
+        Err(_) => (None, text.to_owned()),
+    }
+}
 
 /// Splits `name=value`.
 pub fn assignment(text: &str) -> Result<(String, String), String> {

@@ -1,10 +1,12 @@
 //! Turns a trace into the inputs of a workload, including the start of the process and the timers that fire.
 
 use super::workload::WorkloadInput;
-use pasc_host::trace::{Host, Origin, start_before};
-use pasc_traces::{Problem, Reader, Record, Whose};
+use pasc_job::machine::{Subject, start};
+use pasc_job::plan::Plan;
+use pasc_job::replay::{Halt, Replay};
+use pasc_traces::{Problem, Record};
 use pasc_vm::Program;
-use pasc_vm::process::{Failure, Lockstep, Options, StartError};
+use pasc_vm::process::{Failure, Options, StartError};
 use std::path::Path;
 
 /// Why a trace gives no inputs.
@@ -25,35 +27,31 @@ pub fn read_inputs(
     options: &Options,
     trace: &Path,
 ) -> Result<Vec<WorkloadInput>, InputError> {
-    let own = &options.own_address;
-    let whose = Whose { program, own };
-    let opened = Reader::open(trace, whose).map_err(|why| InputError::Trace(Problem::Broken(why)));
-    let mut trace = opened?.kept_in_memory();
-    let mut host = Host::<Lockstep>::start(Origin { whose, options }).map_err(InputError::Start)?;
-    let mut inputs = Vec::new();
-    loop {
-        let record = trace.read().map_err(InputError::Trace)?;
-        let mut handle = |host: &mut Host<Lockstep>, record: Record| {
-            let stopped = |failure| InputError::Stopped(trace.place(), failure);
-            host.handle(&record).map_err(stopped)?;
-            inputs.push(WorkloadInput {
-                ordinal: record.ordinal,
-                time: record.time,
-                frame: record.frame,
-                crc: record.crc,
-            });
-            Ok(())
-        };
-        if record.as_ref().is_none_or(Record::is_intact)
-            && std::mem::take(&mut host.starts)
-            && let Some(start) = start_before(record.as_ref())
-        {
-            handle(&mut host, start)?;
+    let subject = Subject {
+        name: program.name.clone(),
+        program: program.clone(),
+        options: options.clone(),
+    };
+    let plan = Plan::of_trace(vec![subject], trace);
+    let error = |halt| match halt {
+        Halt::Trace(problem) => InputError::Trace(problem),
+        Halt::Stopped(place, failure) => InputError::Stopped(place, failure),
+        Halt::Other(failed) => InputError::Trace(Problem::Malformed(failed.text)),
+    };
+    let mut replay = Replay::open(&plan).map_err(error)?;
+    let machine = start(plan.mode, plan.subjects[0].whose(), options).map_err(InputError::Start)?;
+    let records = replay.inputs(&mut [machine]).map_err(error)?;
+    Ok(records.into_iter().map(WorkloadInput::of_record).collect())
+}
+
+impl WorkloadInput {
+    #[doc(hidden)]
+    pub fn of_record(record: Record) -> WorkloadInput {
+        WorkloadInput {
+            ordinal: record.ordinal,
+            time: record.time,
+            frame: record.frame,
+            crc: record.crc,
         }
-        let Some(record) = record else {
-            return Ok(inputs);
-        };
-        let record = host.fired(record);
-        handle(&mut host, record)?;
     }
 }

@@ -7,7 +7,7 @@ use pasc_console::output::whole_file;
 use pasc_console::report::say;
 use std::path::PathBuf;
 
-#[derive(Args, Clone, PartialEq)]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct CoverageArgs {
     /// List the lines that never ran
     #[arg(long)]

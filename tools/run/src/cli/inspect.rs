@@ -10,7 +10,7 @@ const HEADING: &str = "Debugging options";
 pub struct InspectArgs {
     /// Show what the input on this line of the trace did: its handler, the source lines that ran, what changed and what was sent
     ///
-    /// With several files, write FILE:LINE. If inputs share a line, `input:NUMBER` names one by its number in the run.
+    /// With several files, write FILE:LINE. If inputs share a line, `input:NUMBER` names one by its number in the run. `end` names `on end`.
     #[arg(long, value_name = "LINE", help_heading = HEADING)]
     explain: Option<Selector>,
     /// List the inputs that changed this part of the state, such as `accounts["ann"].cents`

@@ -1,6 +1,9 @@
 //! The programs below a folder.
 
+use crate::folder::canonical;
+use crate::project::may_be_trace;
 use pasc_console::exit::Failed;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The most programs.
@@ -13,6 +16,10 @@ pub(crate) struct Found {
     pub(crate) listings: Vec<PathBuf>,
     /// The files that may be traces or their expected outputs.
     pub(crate) recordings: Vec<PathBuf>,
+    /// The files that are named like job files.
+    pub(crate) jobs: Vec<PathBuf>,
+    /// The links to folders that were not followed.
+    pub(crate) links: Vec<PathBuf>,
 }
 
 /// The programs of these files and folders.
@@ -25,7 +32,7 @@ pub(crate) fn programs(paths: &[PathBuf]) -> Result<Vec<PathBuf>, Failed> {
 }
 
 impl Found {
-    /// The file itself, even if there is none, or what lies below the folder, at least one program.
+    /// The file itself, even if there is none, or what lies below the folder, at least one program or job file.
     /// Hidden folders and `target` hold none that somebody wrote.
     pub(crate) fn below(path: &Path) -> Result<Found, Failed> {
         let mut found = Found::default();
@@ -35,9 +42,19 @@ impl Found {
         }
         let mut folders = vec![path.to_owned()];
         folders.extend(linked_folders(path));
+        let mut seen = BTreeSet::new();
         while let Some(folder) = folders.pop() {
+            seen.insert(canonical(&folder));
             found.collect(&folder, &mut folders)?;
         }
+        found.links.retain(|link| !seen.contains(&canonical(link)));
+        // Traces are often shared between projects.
+        for link in found.links.extract_if(.., |link| link.ends_with("traces")) {
+            let mut shared = Found::default();
+            shared.collect(&link, &mut folders)?;
+            found.recordings.extend(shared.recordings);
+        }
+        found.links.extend(folders);
         if path == Path::new(".") {
             // Files here are shown without `./`.
             for file in found
@@ -45,6 +62,8 @@ impl Found {
                 .iter_mut()
                 .chain(&mut found.listings)
                 .chain(&mut found.recordings)
+                .chain(&mut found.jobs)
+                .chain(&mut found.links)
             {
                 *file = file.strip_prefix(path).unwrap_or(file).to_owned();
             }
@@ -52,7 +71,9 @@ impl Found {
         found.programs.sort();
         found.listings.sort();
         found.recordings.sort();
-        if found.programs.is_empty() {
+        found.jobs.sort();
+        found.links.sort();
+        if found.programs.is_empty() && found.jobs.is_empty() {
             let folder = path.display();
             let text = format!("{folder}: no programs here or below; they are named NAME.pasc");
             return Err(Failed::usage(text));
@@ -73,12 +94,16 @@ impl Found {
                 if !name.starts_with(b".") && name != b"target" {
                     folders.push(path);
                 }
+            } else if path.is_dir() {
+                self.links.push(path);
             } else if path.metadata().is_ok_and(|found| !found.is_file()) {
                 // Opening a pipe would wait for whoever writes to it.
             } else if name.ends_with(b".pasc") {
                 self.programs.push(path);
             } else if name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap") {
                 self.listings.push(path);
+            } else if pasc_job::file::is_job_name(&path) {
+                self.jobs.push(path);
             } else if may_be_trace(&path) {
                 self.recordings.push(path);
             }
@@ -89,17 +114,6 @@ impl Found {
         }
         Ok(())
     }
-}
-
-pub(crate) fn may_be_trace(file: &Path) -> bool {
-    const EXTENSIONS: [&str; 9] = [
-        "jsonl", "json", "ndjson", "csv", "tsv", "psv", "txt", "log", "gz",
-    ];
-    file.extension().is_some_and(|own| {
-        EXTENSIONS
-            .iter()
-            .any(|known| own.eq_ignore_ascii_case(known))
-    })
 }
 
 /// A folder of symbolic links can mirror another folder, as `examples/paxos` mirrors `servers/paxos`. If a program here links to another

@@ -5,4 +5,5 @@ mod program;
 pub mod sources;
 pub mod unloaded;
 
+pub use pasc_job::job::own_address;
 pub use program::*;

@@ -333,25 +333,3 @@ pub fn failure(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
         ),
     )
 }
-
-/// The address of a process that has not been given one: the name of its program's file.
-pub fn own_address(given: Option<&str>, path: &Path) -> Result<String, Failed> {
-    let address = match given {
-        Some(given) => given.to_owned(),
-        None => match path.file_stem() {
-            Some(name) => name.to_string_lossy().into_owned(),
-            None => {
-                let problem = "this is a directory; name a program in it";
-                return Err(Failed::file(path.display(), problem));
-            }
-        },
-    };
-    if (1..=pasc_vm::frame::MAX_ADDRESS_BYTES).contains(&address.len()) {
-        return Ok(address);
-    }
-    Err(Failed::usage(format!(
-        "`{address}` cannot be an address: addresses have 1 to {} bytes; choose one with \
-         `--self ADDRESS`",
-        pasc_vm::frame::MAX_ADDRESS_BYTES
-    )))
-}

@@ -273,12 +273,5 @@ fn instruction(name: &str, further: usize, program: &Program) -> Result<usize, S
 
 /// The index of the process with an address.
 pub fn find_process(addresses: &[&str], address: &str) -> Result<usize, Failed> {
-    let found = addresses.iter().position(|own| *own == address);
-    found.ok_or_else(|| {
-        let hint = did_you_mean(address, addresses.iter().copied());
-        let known = addresses.join(", ");
-        Failed::usage(format!(
-            "there is no process `{address}`; there are {known}{hint}"
-        ))
-    })
+    pasc_job::job::find_process(addresses, address)
 }

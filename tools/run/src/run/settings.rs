@@ -1,12 +1,12 @@
 //! How to run a trace, and what to show.
 
-use super::inspect::Question;
-use super::printer::Printing;
 use crate::process::{Subject, TimersBy};
 use clap::ValueEnum;
 use pasc_host::config::ModeName;
-use pasc_traces::Whose;
-use std::path::{Path, PathBuf};
+use pasc_job::options::printing::Format;
+use pasc_job::plan::{Delivery, Plan, Reports};
+use pasc_traces::doubt::Cause;
+use std::path::Path;
 
 /// The options of `pasc run` that apply to all processes.
 #[derive(Clone)]
@@ -35,40 +35,36 @@ pub struct Settings<'a> {
     pub stats: Option<StatsForm>,
 }
 
-/// All that one side of a run starts from.
-pub(crate) struct Plan<'a> {
-    pub(crate) subjects: Vec<Subject>,
-    pub(crate) settings: Settings<'a>,
-    pub(crate) job: Job,
-    /// The time of the saved state that the first process continues from.
-    pub(crate) resumed_at: Option<u64>,
+impl Settings<'_> {
+    pub(super) fn plan(&self, subjects: &[Subject], trace: &Path) -> Plan {
+        let mut plan = Plan {
+            mode: self.mode,
+            repairs: self.repairs,
+            timers: self.timers.of_plan(),
+            until: self.until,
+            reports: reports(self.state, self.stats),
+            ..Plan::of_trace(subjects.iter().map(Subject::of_plan).collect(), trace)
+        };
+        if self.skips_malformed {
+            plan.policy.allowed.push(Cause::Malformed);
+        }
+        if self.output == OutputForm::Frames {
+            plan.stdout.format = Format::Frames;
+        }
+        if self.expect.is_some() {
+            plan.delivery = Delivery::Withhold;
+        }
+        plan
+    }
 }
 
-impl Plan<'_> {
-    /// Whether something else than stdout gets the outputs.
-    pub(super) fn withholds_outputs(&self) -> bool {
-        self.settings.expect.is_some() || self.job.question.is_some()
+pub(crate) fn reports(state: Option<StateForm>, stats: Option<StatsForm>) -> Reports {
+    Reports {
+        final_state: state == Some(StateForm::Final),
+        state_changes: state == Some(StateForm::Changes),
+        stats_table: stats == Some(StatsForm::Text),
+        stats_json: stats == Some(StatsForm::Json),
     }
-
-    pub(super) fn processes(&self) -> Vec<Whose<'_>> {
-        self.subjects.iter().map(Subject::whose).collect()
-    }
-}
-
-/// What a run reads and prints, and the options for which the released [`Settings`] have no field.
-#[derive(Default)]
-pub(crate) struct Job {
-    pub(crate) files: Vec<PathBuf>,
-    pub(crate) reading: pasc_traces::foreign::Options,
-    /// Whether messages to `self` and late inputs are handled.
-    pub(crate) is_service: bool,
-    /// The time that passes after the last input.
-    pub(crate) advance_us: u64,
-    pub(crate) printing: Printing,
-    /// Whether Ctrl-C lets the run print what it has.
-    pub(crate) defers_interrupt: bool,
-    /// What to print instead of the outputs.
-    pub(crate) question: Option<Question>,
 }
 
 /// The form of the outputs.

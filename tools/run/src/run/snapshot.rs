@@ -1,11 +1,12 @@
 //! Compares a run with the file of `--expect`, and replaces that file if the change is accepted.
 
-use super::side::Side;
+use super::input::PresentInput;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
 use pasc_console::output::{Target, protect_inputs};
 use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
+use pasc_job::schedule::Schedule;
 use pasc_snapshots::difference::Style;
 use pasc_snapshots::expected::{
     Cause, Difference, Exact, FORMAT, Failure, Format, Header, Kind, Loose, Source, Verdict,
@@ -184,42 +185,42 @@ impl<'a> Snapshot<'a> {
         self.may_accept() || !matches!(self.comparison, Comparison::Loose(..))
     }
 
-    /// Takes the input that a side is about to run.
-    pub(super) fn input(&mut self, side: &Side) -> Result<(), Failed> {
+    /// Takes the input that is about to run.
+    pub(super) fn input(&mut self, schedule: &Schedule) -> Result<(), Failed> {
         if self.is_exact() {
-            match side.input_line() {
+            match schedule.input_line() {
                 (Kind::Event, line) => self.event = Some(line),
-                (kind, line) => self.take_input(kind, &line, side)?,
+                (kind, line) => self.take_input(kind, &line, schedule)?,
             }
         }
         Ok(())
     }
 
-    fn take_input(&mut self, kind: Kind, line: &str, side: &Side) -> Result<(), Failed> {
+    fn take_input(&mut self, kind: Kind, line: &str, schedule: &Schedule) -> Result<(), Failed> {
         self.event = None;
-        let line = &self.write_formatted(|format| Ok(format.line(side.whose(), line)))?;
-        self.compare(side, |comparison| match comparison {
-            Comparison::Exact(exact) => exact.input(kind, line, side.cause()),
+        let line = &self.write_formatted(|format| Ok(format.line(schedule.whose(), line)))?;
+        self.compare(schedule, |comparison| match comparison {
+            Comparison::Exact(exact) => exact.input(kind, line, schedule.cause()),
             _ => Ok(()),
         })
     }
 
-    fn begin_effect(&mut self, side: &Side) -> Result<(), Failed> {
+    fn begin_effect(&mut self, schedule: &Schedule) -> Result<(), Failed> {
         self.event
             .take()
-            .map_or(Ok(()), |line| self.take_input(Kind::Event, &line, side))
+            .map_or(Ok(()), |line| self.take_input(Kind::Event, &line, schedule))
     }
 
-    pub(super) fn output(&mut self, line: &str, side: &Side) -> Result<(), Failed> {
-        self.begin_effect(side)?;
+    pub(super) fn output(&mut self, line: &str, schedule: &Schedule) -> Result<(), Failed> {
+        self.begin_effect(schedule)?;
         // One new output would change the checksums of all later ones.
         let (bare, _) = split_checksum(line);
         let bare = if self.is_exact() {
-            self.write_formatted(|format| Ok(format.line(side.whose(), &bare)))?
+            self.write_formatted(|format| Ok(format.line(schedule.whose(), &bare)))?
         } else {
             bare
         };
-        self.compare(side, |comparison| match comparison {
+        self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.output(&bare),
             Comparison::Loose(loose, _) => loose.take(line),
             Comparison::None => Ok(()),
@@ -227,10 +228,14 @@ impl<'a> Snapshot<'a> {
     }
 
     /// Returns whether the file expects the failure.
-    pub(super) fn failure(&mut self, failure: &Failure, side: &Side) -> Result<bool, Failed> {
-        self.begin_effect(side)?;
+    pub(super) fn failure(
+        &mut self,
+        failure: &Failure,
+        schedule: &Schedule,
+    ) -> Result<bool, Failed> {
+        self.begin_effect(schedule)?;
         self.write(&failure.line())?;
-        self.compare(side, |comparison| match comparison {
+        self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.failure(failure),
             Comparison::Loose(loose, _) => loose.take_failure(failure),
             Comparison::None => Ok(false),
@@ -278,14 +283,14 @@ impl<'a> Snapshot<'a> {
 
     fn compare<T: Default>(
         &mut self,
-        side: &Side,
+        schedule: &Schedule,
         step: impl FnOnce(&mut Comparison) -> Result<T, Problem>,
     ) -> Result<T, Failed> {
         let result = step(&mut self.comparison);
         if let Comparison::Loose(loose, first @ None) = &mut self.comparison
             && loose.differs()
         {
-            *first = Some(side.cause());
+            *first = Some(schedule.cause());
         }
         result.or_else(|problem| self.give_up(problem).map(|()| T::default()))
     }

@@ -9,16 +9,22 @@ mod shape;
 mod values;
 
 use crate::cli::files::{DELIMITERS, FileArgs};
-use crate::process::Subject;
 use declare::Declarations;
 use indexmap::IndexMap;
 use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;
+use pasc_job::feed::{self, skippable};
+use pasc_job::job::Job;
+use pasc_job::options::{JobArgs, words};
+use pasc_job::plan::Plan;
+use pasc_job::replay::Replay;
+use pasc_job::world::start_machines;
+use pasc_traces::Problem;
 use pasc_traces::foreign::{self, Found, Member, Members, Options, Raw, Records, Stream};
 use pasc_traces::spelling::names::alike;
-use pasc_traces::{Files, Problem, Reader};
+use pasc_vm::Program;
 use shape::{Object, Survey};
 use std::path::{Path, PathBuf};
 
@@ -154,7 +160,7 @@ impl Sample {
                 Ok(None) => break,
                 // The check of the whole file reports these.
                 Err(Problem::Malformed(_)) if self.skips_malformed => {}
-                Err(problem) => return Err(crate::trace::skippable(problem, None)),
+                Err(problem) => return Err(skippable(problem, None)),
             }
             progress.step();
         }
@@ -169,44 +175,54 @@ impl Sample {
         Ok(messages)
     }
 
+    fn options(&self) -> JobArgs {
+        let mut args = JobArgs::default();
+        args.recorded.schedule.skip_malformed = self.skips_malformed;
+        args.recorded.files = self.args.clone();
+        args
+    }
+
     /// The options that a run needs, each as one argument.
     pub fn words(&self) -> Vec<String> {
-        let skipping = self.skips_malformed.then(|| "--skip-malformed".to_owned());
-        skipping.into_iter().chain(self.args.words()).collect()
+        words::of(&self.options())
     }
 
     /// Checks that the program reads the whole file, and can handle the records of the copy.
-    pub fn check(&mut self, subject: &Subject) -> Result<(), Failed> {
-        let options = self.args.options_for(&[&subject.program])?;
-        let mut whole = Reader::open_files(
-            Files::new([self.path.clone()], options.clone()),
-            vec![subject.whose()],
+    pub fn check(&mut self, name: &str, program: &Program) -> Result<(), Failed> {
+        let job = Job::of_options(Some(name.into()), vec![self.path.clone()], self.options());
+        let plan = Plan::new(
+            &job,
+            std::slice::from_ref(program),
+            ModeName::Lockstep,
+            None,
         )?;
+        let mut whole = feed::Records::open(&plan.reading, plan.subjects[0].whose())?;
         let mut progress = Progress::of("record");
-        while crate::trace::next_record(&mut whole, self.skips_malformed)?.is_some() {
+        let mut records = 0;
+        while whole.read_or_skip(self.skips_malformed)?.is_some() {
+            records += 1;
             progress.step();
         }
-        let remarks = whole.parser().remarks();
-        if whole.records() + remarks.unhandled != self.records && !self.skips_malformed {
+        let remarks = whole.feed().remarks();
+        if records + remarks.unhandled != self.records && !self.skips_malformed {
             return Err(Failed::file(
                 self.path.display(),
                 "it is unclear where the table starts; give `--skip-lines COUNT` and `--delimiter`",
             ));
         }
-        self.records = whole.records();
+        self.records = records;
         self.notes.splice(..0, remarks.lines);
 
         let text = self.trace.1.clone();
-        let mut files = Files::new(["-".into()], options);
-        files.open = std::rc::Rc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
-        let mut copy = Reader::open_files(files, vec![subject.whose()])?;
-        let mut process = subject.start(ModeName::Lockstep)?;
-        while let Some(record) = crate::trace::next_record(&mut copy, self.skips_malformed)? {
-            // These handlers do not read the time, and this way no record is late.
-            let record = pasc_traces::Record::new(record.ordinal, 0, record.frame);
-            let handled = process
-                .handle(&record)
-                .map_err(|failure| crate::process::ended(&self.trace.0, &failure))?;
+        let open: pasc_traces::intake::Opener =
+            std::rc::Rc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
+        let mut copy = Replay::new(
+            &plan,
+            feed::Feed::open(&plan.reading, plan.processes(), open)?,
+        );
+        let mut machines = start_machines(&plan, None)?;
+        while let Some(process) = copy.advance()? {
+            let handled = copy.run(machines[process].as_mut())?;
             if !matches!(handled, Outcome::Done(_)) {
                 return Err(Failed::file(
                     self.path.display(),

@@ -10,9 +10,8 @@ pub(crate) mod writer;
 
 pub use compare::compare;
 pub use convert::convert;
-#[doc(hidden)]
-pub use convert::convert_files;
-pub(crate) use convert::{next_record, skippable};
 pub use generate::Generator;
 pub use shrink::Shrinker;
 pub use verify::verify;
+#[doc(hidden)]
+pub use {convert::convert_files, shrink::Reduction, verify::verify_files};

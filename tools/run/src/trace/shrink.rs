@@ -7,13 +7,20 @@
 
 use super::smaller::{self, Body};
 use super::writer::Writer;
-use crate::process::{Process, Subject, TimersBy};
+use crate::process::{Subject, TimersBy};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{count, say};
 use pasc_host::config::ModeName;
-use pasc_host::trace::{Outcome, start_before};
-use pasc_traces::{Reader, Record, jsonl, shown};
+use pasc_host::trace::Outcome;
+use pasc_job::feed::{Feed, Records};
+use pasc_job::limits;
+use pasc_job::machine::Process;
+use pasc_job::plan::Plan;
+use pasc_job::replay::{Halt, Kept, Replay};
+use pasc_job::world::start_machines;
+use pasc_traces::doubt::Cause;
+use pasc_traces::{Record, jsonl, shown};
 use pasc_vm::Value;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Failure;
@@ -21,8 +28,8 @@ use std::collections::BTreeMap;
 use std::ops::ControlFlow;
 use std::path::Path;
 
-/// The most timers that fire in one run.
-const MAX_FIRINGS: usize = 1_000_000;
+/// The most timers and messages in a row. A timer that sets itself again can fill any gap between two records.
+const MAX_INPUTS_PER_RECORD: u64 = 1_000_000;
 
 /// Describes a failure, as far as it has to stay the same.
 type Signature = String;
@@ -42,12 +49,37 @@ pub struct Shrinker<'a> {
 impl Shrinker<'_> {
     /// Writes the smallest trace that it finds.
     pub fn shrink(&self, trace: &Path, output: &Path) -> Result<Code, Failed> {
-        let whose = self.subject.whose();
-        let mut reader = Reader::open(trace, whose)?.kept_in_memory();
-        let mut records = Vec::new();
-        while let Some(record) = reader.read()? {
-            records.push(record);
+        let reduction = Reduction {
+            plan: &Plan {
+                mode: self.mode,
+                timers: self.timers.of_plan(),
+                ..Plan::of_trace(vec![self.subject.of_plan()], trace)
+            },
+            attempts: self.attempts,
+            checks_each_input: true,
+        };
+        reduction.shrink(output)
+    }
+}
+
+/// Like [`Shrinker`], for any run whose records all go to its first process.
+#[doc(hidden)]
+pub struct Reduction<'a> {
+    pub plan: &'a Plan,
+    pub attempts: u64,
+    /// Whether invariants are checked after every input, and not only at the end.
+    pub checks_each_input: bool,
+}
+
+impl Reduction<'_> {
+    pub fn shrink(&self, output: &Path) -> Result<Code, Failed> {
+        let whose = self.plan.subjects[0].whose();
+        let mut reader = Records::open(&self.plan.reading, whose)?;
+        let mut kept = Kept::default();
+        while let Some(record) = reader.read_or_skip(self.plan.policy.allows(Cause::Malformed))? {
+            kept.push(record, reader.feed())?;
         }
+        let mut records = kept.records;
         let whole = records.len();
         let Some((signature, end)) = self.run(&records, None)? else {
             let text = "the trace runs without failure, so there is nothing to shrink";
@@ -55,7 +87,7 @@ impl Shrinker<'_> {
         };
         records.truncate(end);
         let mut search = Search {
-            shrinker: self,
+            reduction: self,
             signature: &signature,
             records,
             runs: 1,
@@ -76,6 +108,12 @@ impl Shrinker<'_> {
         say(format!(
             "{name}: {left} of {whole}, after {runs}: {signature}"
         ));
+        if self.plan.reading.is_foreign() {
+            let program = &self.plan.subjects[0].name;
+            say(format!(
+                "note: this is a trace in pasc's own format; run it with `pasc run {program} --trace {name} --as-service`"
+            ));
+        }
         if is_minimal {
             return Ok(Code::Done);
         }
@@ -93,62 +131,62 @@ impl Shrinker<'_> {
         records: &[Record],
         wanted: Option<&Signature>,
     ) -> Result<Option<(Signature, usize)>, Failed> {
-        let mut process = self.subject.start(self.mode)?;
+        let mut machines = start_machines(self.plan, None)?;
+        let mut replay = Replay::new(self.plan, Feed::of_records(&self.plan.reading, records)?);
         let is_wanted = |found: &Signature| wanted.is_none_or(|wanted| wanted == found);
-        let first = records.iter().find(|record| record.is_intact());
-        let start = start_before(first).filter(|_| jsonl::starts(&self.subject.program));
-        let start = start.iter().map(|start| (0, start));
-        let mut firings = 0;
-        for (end, record) in start.chain((1..).zip(records)) {
-            while self.timers == TimersBy::Auto
-                && record.is_intact()
-                && let Some((deadline, order)) = process.timers().due(record.time)
-            {
-                firings += 1;
-                let firing = Record::new(0, deadline, order.to_vec());
-                if let Some(found) = self.step(process.as_mut(), firing).filter(is_wanted) {
-                    return Ok(Some((found, end)));
-                }
-                if firings > MAX_FIRINGS {
-                    return Ok(None);
-                }
-            }
-            let record = process.fired(record.clone());
-            if let Some(found) = self.step(process.as_mut(), record).filter(is_wanted) {
-                return Ok(Some((found, end)));
+        let mut last_record = 0;
+        loop {
+            let machine = match replay.advance() {
+                Ok(Some(process)) => machines[process].as_mut(),
+                Ok(None) => break,
+                Err(halt) if wanted.is_none() => return Err(halt.into()),
+                Err(_) => return Ok(None),
+            };
+            let found = match replay.run(machine) {
+                Ok(Outcome::Failed(error)) => Some(signature(Failure::Error(error))),
+                Ok(_) if self.checks_each_input => violation(machine),
+                Ok(_) => None,
+                Err(Halt::Stopped(_, failure)) => Some(signature(failure)),
+                Err(halt) => return Err(halt.into()),
+            };
+            let schedule = &replay.schedule;
+            if let Some(found) = found.filter(is_wanted) {
+                return Ok(Some((found, schedule.records_needed() as usize)));
+            } else if schedule.input.is_record {
+                last_record = schedule.counts.inputs;
+            } else if schedule.counts.inputs - last_record > MAX_INPUTS_PER_RECORD {
+                return Ok(None);
             }
         }
-        Ok(None)
+        let mut at_end = machines
+            .iter_mut()
+            .enumerate()
+            .filter_map(|(process, machine)| {
+                let limits = limits::grown(self.plan, process, machine.as_mut());
+                machine.set_limits(&limits);
+                violation(machine.as_mut())
+            });
+        Ok(at_end.find(is_wanted).map(|found| (found, records.len())))
     }
+}
 
-    /// Handles one record, and returns the failure, if any.
-    fn step<'p>(
-        &self,
-        process: &mut (dyn Process<'p> + 'p),
-        mut record: Record,
-    ) -> Option<Signature> {
-        if self.timers == TimersBy::Auto {
-            // A timer whose handler fails does not fire again.
-            process.timers().fired(&record.frame);
-            record = process.numbered(record);
-        }
-        let violated = process.handle(&record).and_then(|outcome| match outcome {
-            Outcome::Failed(error) => Err(Failure::Error(error)),
-            _ => process.violated_invariant(),
-        });
-        Some(match violated {
-            Ok(name) => format!("the invariant \"{}\" is violated", name?),
-            Err(Failure::Error(error)) => {
-                format!("runtime error {} at {}", error.code.code(), error.place)
-            }
-            Err(failure) => failure.to_string(),
-        })
+fn violation<'p>(machine: &mut (dyn Process<'p> + 'p)) -> Option<Signature> {
+    match machine.violated_invariant() {
+        Ok(name) => Some(format!("the invariant \"{}\" is violated", name?)),
+        Err(failure) => Some(signature(failure)),
+    }
+}
+
+fn signature(failure: Failure) -> Signature {
+    match failure {
+        Failure::Error(error) => format!("runtime error {} at {}", error.code.code(), error.place),
+        failure => failure.to_string(),
     }
 }
 
 /// The search for one failure. Its stages return false if the attempts ran out.
 struct Search<'a> {
-    shrinker: &'a Shrinker<'a>,
+    reduction: &'a Reduction<'a>,
     signature: &'a Signature,
     /// The smallest failing trace so far.
     records: Vec<Record>,
@@ -165,14 +203,14 @@ enum Found {
 
 impl Search<'_> {
     fn has_attempts(&self) -> bool {
-        self.runs < self.shrinker.attempts
+        self.runs < self.reduction.attempts
     }
 
     /// Keeps a candidate, up to its failure, if it fails in the same way. Returns whether it does.
     fn attempt(&mut self, mut candidate: Vec<Record>) -> Result<bool, Failed> {
         self.runs += 1;
         self.progress.step();
-        let Some((_, end)) = self.shrinker.run(&candidate, Some(self.signature))? else {
+        let Some((_, end)) = self.reduction.run(&candidate, Some(self.signature))? else {
             return Ok(false);
         };
         candidate.truncate(end);
@@ -213,7 +251,7 @@ impl Search<'_> {
 
     /// Shrinks values that occur in several places, such as the number that two messages agree on.
     fn shrink_shared_values(&mut self) -> Result<bool, Failed> {
-        let program = &self.shrinker.subject.program;
+        let program = &self.reduction.plan.subjects[0].program;
         let mut last = None;
         loop {
             let mut leaves = BTreeMap::new();
@@ -241,7 +279,7 @@ impl Search<'_> {
     fn shrink_single_values(&mut self) -> Result<bool, Failed> {
         let mut index = 0;
         while let Some(record) = self.records.get(index).cloned() {
-            let found = match Body::of(&self.shrinker.subject.program, &record) {
+            let found = match Body::of(&self.reduction.plan.subjects[0].program, &record) {
                 None => Found::Nothing,
                 Some(body) => self.try_smaller(&body.value, |records, value| {
                     let mut changed = records.to_vec();

@@ -7,7 +7,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::progress::Progress;
 use pasc_console::report::{count, say};
-use pasc_traces::{Problem, Reader, Record, Whose, shown};
+use pasc_job::feed::{Reading, Records};
+use pasc_traces::{Problem, Record, Whose, shown};
 use pasc_vm::frame::Frame;
 use pasc_vm::timer::{self, Order};
 use pasc_vm::wire;
@@ -40,7 +41,13 @@ impl Findings {
 
 /// Reads a trace to its end.
 pub fn verify(whose: Whose, trace: &Path, json: bool) -> Result<Code, Failed> {
-    let mut reader = Reader::open(trace, whose)?;
+    verify_files(whose, &Reading::of_trace(trace), json)
+}
+
+/// Like [`verify`], for any files that a run can read.
+#[doc(hidden)]
+pub fn verify_files(whose: Whose, reading: &Reading, json: bool) -> Result<Code, Failed> {
+    let mut reader = Records::open(reading, whose)?;
     let mut findings = Findings {
         out: Standard::new(),
         json,
@@ -56,7 +63,7 @@ pub fn verify(whose: Whose, trace: &Path, json: bool) -> Result<Code, Failed> {
                 records += 1;
                 progress.step();
                 if let Some(problem) = problem(whose, &record, last) {
-                    findings.report(&reader.place(), &problem)?;
+                    findings.report(&reader.feed().place(), &problem)?;
                 }
                 last = Some((record.ordinal, record.time));
             }
@@ -69,7 +76,7 @@ pub fn verify(whose: Whose, trace: &Path, json: bool) -> Result<Code, Failed> {
     }
     drop(progress);
     findings.out.flush()?;
-    let name = shown(trace, "stdin");
+    let name = Vec::from_iter(reading.files().map(|file| shown(file, "stdin"))).join(", ");
     let records = count(records, "record");
     if findings.number == 0 {
         say(format!("{name}: {records}, no problems"));

@@ -1,4 +1,4 @@
-//! Compares a run with the reference run, by stdout and the exit code alone.
+//! Compares a run with the reference run, by stdout, the result files and the exit code alone. A file must be whole or absent.
 
 use super::process::Ended;
 use nix::sys::signal::Signal;
@@ -70,11 +70,13 @@ impl Outcome {
 }
 
 pub(super) fn outcome(reference: &Ended, run: &Ended) -> Outcome {
-    let is_right_so_far = reference.stdout.starts_with(&run.stdout);
+    let is_right_so_far =
+        reference.stdout.starts_with(&run.stdout) && wrong_files(reference, run).next().is_none();
+    let is_whole = run.stdout == reference.stdout && run.files == reference.files;
     let seems_normal = run.code() == reference.code() || run.code() == Some(0);
     match run.status {
-        _ if run.code() == reference.code() && run.stdout == reference.stdout => Outcome::Masked,
-        _ if seems_normal && is_right_so_far && run.stdout != reference.stdout => Outcome::Missing,
+        _ if run.code() == reference.code() && is_whole => Outcome::Masked,
+        _ if seems_normal && is_right_so_far && !is_whole => Outcome::Missing,
         _ if seems_normal => Outcome::Wrong,
         _ if !is_right_so_far => Outcome::WrongThenStopped,
         WaitStatus::Exited(_, TRAP_CODE) => Outcome::Detected,
@@ -82,6 +84,11 @@ pub(super) fn outcome(reference: &Ended, run: &Ended) -> Outcome {
         WaitStatus::Signaled(_, Signal::SIGXCPU | Signal::SIGALRM, _) => Outcome::Hung,
         _ => Outcome::Crashed,
     }
+}
+
+fn wrong_files<'r>(reference: &Ended, run: &'r Ended) -> impl Iterator<Item = &'r String> {
+    let names = run.files.keys();
+    names.filter(move |name| reference.files.get(*name) != run.files.get(*name))
 }
 
 /// How a run ended, and its first wrong line.
@@ -97,6 +104,9 @@ pub(super) fn difference(reference: &Ended, run: &Ended) -> String {
     if let Some(error) = run.stderr.lines().find(|line| line.starts_with("error")) {
         text += &format!(": {}", error.escape_debug());
     }
+    text.extend(
+        wrong_files(reference, run).map(|name| format!("\nthe file for {name:?} is wrong")),
+    );
     let mut wrong = (0..found.len()).filter(|index| expected.get(*index) != found.get(*index));
     if let Some(first) = wrong.next() {
         let expected = expected.get(first).copied().unwrap_or_default();
@@ -129,9 +139,33 @@ mod tests {
         Ended {
             status: WaitStatus::Exited(nix::unistd::Pid::this(), code),
             stdout: stdout.into(),
+            files: Default::default(),
             stderr: String::new(),
             took: Default::default(),
             processor_time: Default::default(),
+        }
+    }
+
+    #[test]
+    fn a_file_must_be_whole_or_absent_with_an_error() {
+        let with = |code, text: Option<&str>| Ended {
+            files: text
+                .map(|text| ("Total".to_owned(), text.into()))
+                .into_iter()
+                .collect(),
+            ..ended(code, "")
+        };
+        for (code, text, expected) in [
+            (0, Some("a\nb\n"), Outcome::Masked),
+            (4, None, Outcome::Detected),
+            (4, Some("a\n"), Outcome::WrongThenStopped),
+            (0, None, Outcome::Missing),
+            (0, Some("a\n"), Outcome::Wrong),
+        ] {
+            assert_eq!(
+                outcome(&with(0, Some("a\nb\n")), &with(code, text)),
+                expected
+            );
         }
     }
 

@@ -1,4 +1,4 @@
-//! Flips one bit anywhere in a whole command, such as `pasc run`, and judges only its stdout and its exit code.
+//! Flips one bit anywhere in a whole command, such as `pasc run`, and judges only its stdout, its files and its exit code.
 //!
 //! Each fault gets a new process in a sandbox, which is stopped after a random time. A seed therefore chooses the same kinds of faults
 //! each time, but not the same instructions, and a single fault cannot be repeated. The report describes each failure instead.
@@ -32,10 +32,17 @@ pub struct Settings {
     pub arguments: Vec<OsString>,
     /// What the command reads from stdin. If this is set, stdin and stdout are pipes; otherwise stdout is a file.
     pub piped_input: Option<Vec<u8>>,
+    /// Whether the command writes results into the [`scratch_folder`].
+    pub writes_files: bool,
     /// The only target to hit.
     pub only: Option<Target>,
     pub seed: u64,
     pub threads: usize,
+}
+
+/// The only folder in which a command can write. Each run finds it empty, and no other process sees it.
+pub fn scratch_folder() -> PathBuf {
+    sandbox::directory().join("results")
 }
 
 /// One run with a fault.
@@ -84,18 +91,23 @@ struct Worker<'s> {
 
 impl<'s> Worker<'s> {
     fn new(settings: &'s Settings) -> Result<Worker<'s>, NativeError> {
-        sandbox::enter_read_only().map_err(unconfined)?;
+        let entered = if settings.writes_files {
+            sandbox::enter()
+        } else {
+            sandbox::enter_read_only()
+        };
+        entered.map_err(unconfined)?;
         let mut launcher = Launcher::new(settings)?;
         let first = launcher.run(|_| ())?.0;
-        // A run also reaches its end if a handler fails, and then exits 3.
-        if !matches!(first.code(), Some(0 | 3)) {
+        // A run without result files also reaches its end if a handler fails, and then exits 3.
+        if first.code() != Some(0) && (first.code() != Some(3) || settings.writes_files) {
             return Err(NativeError::NotRight(format!(
                 "{}\n{}",
                 first.ending(),
                 first.stderr.trim_end()
             )));
         }
-        if first.stdout.is_empty() {
+        if first.stdout.is_empty() && first.files.is_empty() {
             let why = "the run prints nothing, so there is nothing to judge; add `-- --state` to print its state";
             return Err(NativeError::NoFault(why.to_owned()));
         }

@@ -15,7 +15,8 @@ use nix::sys::resource::{Resource, setrlimit};
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
 use seccompiler::BpfProgram;
-use std::fs::File;
+use std::collections::BTreeMap;
+use std::fs::{self, File};
 use std::io::{self, Read, Seek, Write};
 use std::os::unix::process::CommandExt;
 use std::process::{Child, Command, Stdio};
@@ -66,6 +67,8 @@ impl Process {
 pub(super) struct Ended {
     pub(super) status: WaitStatus,
     pub(super) stdout: Vec<u8>,
+    /// The results, by their names.
+    pub(super) files: BTreeMap<String, Vec<u8>>,
     /// Only for reports.
     pub(super) stderr: String,
     pub(super) took: Duration,
@@ -100,8 +103,9 @@ impl<'s> Launcher<'s> {
     }
 
     pub(super) fn limit_by(&mut self, reference: &Ended) {
+        let saved: usize = reference.files.values().map(Vec::len).sum();
         self.output_bytes =
-            2 * (reference.stdout.len() + reference.stderr.len()) as u64 + (1 << 20);
+            2 * (reference.stdout.len() + reference.stderr.len() + saved) as u64 + (1 << 20);
         self.processor_seconds = (reference.took * SLOWDOWN).as_secs() + 1;
     }
 
@@ -174,6 +178,11 @@ impl<'s> Launcher<'s> {
             processor_time: process.processor_time,
             status: status?,
             stdout: contents(stdout)?,
+            files: if self.settings.writes_files {
+                take_files()?
+            } else {
+                BTreeMap::new()
+            },
             stderr: String::from_utf8_lossy(&contents(stderr)?).into_owned(),
         };
         Ok((ended, result))
@@ -185,4 +194,22 @@ fn contents(mut file: File) -> io::Result<Vec<u8>> {
     file.rewind()?;
     file.read_to_end(&mut bytes)?;
     Ok(bytes)
+}
+
+/// Reads the results and removes their folder. A hidden file is a draft that a crash has left.
+fn take_files() -> io::Result<BTreeMap<String, Vec<u8>>> {
+    let folder = super::scratch_folder();
+    let mut files = BTreeMap::new();
+    if !folder.exists() {
+        return Ok(files);
+    }
+    for entry in folder.read_dir()? {
+        let entry = entry?;
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if !name.starts_with('.') {
+            files.insert(name, fs::read(entry.path()).unwrap_or_default());
+        }
+    }
+    fs::remove_dir_all(folder)?;
+    Ok(files)
 }

@@ -33,7 +33,7 @@ const OWN_ID: u32 = 0x7fed_cba9;
 const SET_OWNER: [u64; 2] = [8, 15];
 
 /// The only directory in which a worker and its nodes can write.
-pub(super) fn directory() -> &'static Path {
+pub(crate) fn directory() -> &'static Path {
     Path::new(DIRECTORY.to_str().unwrap_or_default())
 }
 
@@ -77,7 +77,7 @@ pub(crate) fn enter_read_only() -> io::Result<()> {
 }
 
 /// Like [`enter_read_only`], with a writable [`directory`] and a loopback interface.
-pub(super) fn enter() -> io::Result<()> {
+pub(crate) fn enter() -> io::Result<()> {
     enter_read_only()?;
     let (kind, options) = (c"tmpfs".as_ptr(), DIRECTORY_OPTIONS.as_ptr().cast());
     // SAFETY: all four strings end with a zero.

@@ -1,15 +1,16 @@
 //! Carries out a run whose arguments are complete: once for each mode, with its comparison and its coverage.
 
-use super::{NodeSupport, RunArgs, plan, recorded};
+use super::describe::Request;
+use super::{NodeSupport, plan, recorded};
 use crate::cli::mode::ModeName;
 use crate::coverage::Coverage;
 use crate::load;
-use crate::process::Subject;
-use crate::run::{Snapshots, Transcript};
+use crate::run::{Snapshots, Tools, Transcript, When, run_watched};
 use pasc_compare::{Builds, Effort};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_console::review::Review;
+use pasc_job::machine::Subject;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
 use std::cell::RefCell;
@@ -41,23 +42,20 @@ impl<'a> Context<'a> {
     }
 }
 
-pub(super) fn run_reviewed(both: [&RunArgs; 2], context: &Context) -> Result<Code, Failed> {
-    let [args, _] = both;
-    if args.mode.iter().all(|mode| *mode == ModeName::Plain) && (args.repair || args.two_cores) {
-        let text = "`--repair` and `--two-cores` need two copies, and `--mode plain` has one";
-        return Err(Failed::usage(text));
-    }
-    if let Some(conflict) = args.conflict() {
+pub(super) fn run_reviewed(both: [&Request; 2], context: &Context) -> Result<Code, Failed> {
+    let [request, _] = both;
+    let protection = &request.job.args.protection;
+    if let Some(conflict) = request.conflict() {
         return Err(Failed::usage(conflict));
     }
-    if args.two_cores {
+    if protection.two_cores {
         context.node.use_two_cores()?;
     }
     load::keep_debug();
-    if let [mode] = args.mode[..] {
+    if let [mode] = *protection.modes() {
         return run_in(mode, both, context);
     }
-    if args.traces().any(|trace| {
+    if request.job.files().any(|trace| {
         trace.as_os_str() == "-" || trace.metadata().is_ok_and(|found| !found.is_file())
     }) {
         return Err(Failed::usage(
@@ -65,7 +63,7 @@ pub(super) fn run_reviewed(both: [&RunArgs; 2], context: &Context) -> Result<Cod
         ));
     }
     let mut result = Code::Done;
-    for &mode in &args.mode {
+    for &mode in protection.modes() {
         say(format!("== {}", mode.label()));
         let code = run_in(mode, both, context)?;
         if result == Code::Done {
@@ -75,18 +73,45 @@ pub(super) fn run_reviewed(both: [&RunArgs; 2], context: &Context) -> Result<Cod
     Ok(result)
 }
 
-fn run_in(mode: ModeName, both: [&RunArgs; 2], context: &Context) -> Result<Code, Failed> {
-    let [args, _] = both;
+fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code, Failed> {
+    let [request @ Request { args, job, .. }, _] = both;
+    let expect = if args.inspect.is_given() {
+        None
+    } else {
+        args.expect.as_deref()
+    };
     let snapshots = Snapshots {
         review: context.review,
-        options: recorded::options(args),
+        options: expect
+            .map(|expected| recorded::options(job, expected))
+            .unwrap_or_default(),
         command: context.command.clone(),
         transcript: context.transcript,
     };
-    let mut plans = plan::both(both, mode, context.review)?;
+    let processes = job.processes()?;
+    let addresses = Vec::from_iter(processes.iter().map(|(address, _)| address.as_str()));
+    let question = args.inspect.question(&addresses);
+    let unpaired = Tools {
+        flips: &args.flip,
+        builds: &[],
+        effort: context.effort,
+        expect,
+        snapshots: &snapshots,
+        question: question.as_ref(),
+        invariants: match &job.args.recorded {
+            options if options.check => When::Always,
+            options if options.final_invariants => When::Never,
+            _ => When::InTests,
+        },
+        // A command that saves snapshots or coverage has its own handler, which removes the unfinished files.
+        defers_interrupt: !context.review.may_accept()
+            && context.review.project_command.is_none()
+            && !args.coverage.is_wanted(),
+    };
+    let mut plans = plan::both(both, mode, question.as_ref())?;
     let state = plan::resume(both, &mut plans, context.node)?;
     let subjects = &plans[0].subjects;
-    let unoptimised = unoptimised_builds(args, subjects, context.effort)?;
+    let unoptimised = unoptimised_builds(request, subjects, context.effort)?;
     let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
         Builds::new(&subject.program, other).map_err(|why| Failed::file(&subject.name, why))
     });
@@ -109,7 +134,14 @@ fn run_in(mode: ModeName, both: [&RunArgs; 2], context: &Context) -> Result<Code
         ));
     }
     let (code, observed) = observer::collect(|| {
-        crate::run::run_from(state, &plans, (&builds, context.effort), &snapshots)
+        run_watched(
+            &plans,
+            state,
+            &Tools {
+                builds: &builds,
+                ..unpaired
+            },
+        )
     });
     if let Some(program) = covered.filter(|_| code.is_ok()) {
         let own = RefCell::default();
@@ -125,7 +157,7 @@ fn run_in(mode: ModeName, both: [&RunArgs; 2], context: &Context) -> Result<Code
     drop(builds);
     if matches!(code, Ok(Code::Found))
         && !context.review.may_accept()
-        && may_expect_released_layout(args, subjects, context.effort)
+        && may_expect_released_layout(request, subjects, context.effort)
     {
         say(
             "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
@@ -134,18 +166,21 @@ fn run_in(mode: ModeName, both: [&RunArgs; 2], context: &Context) -> Result<Code
             .iter_mut()
             .flat_map(|plan| &mut plan.subjects)
             .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return crate::run::run_from(None, &plans, (&[], context.effort), &snapshots);
+        return run_watched(&plans, None, &unpaired);
     }
     code
 }
 
 fn unoptimised_builds(
-    args: &RunArgs,
+    request: &Request,
     subjects: &[Subject],
     effort: Effort,
 ) -> Result<Vec<pasc_vm::Program>, Failed> {
-    let files = plan::files(args)?;
-    let compared = files.iter().zip(subjects).filter(|_| args.compare);
+    if !request.args.compare {
+        return Ok(Vec::new());
+    }
+    let files = request.job.processes()?;
+    let compared = files.iter().zip(subjects);
     let compile = || {
         compared
             .map(|((_, path), subject)| load::unoptimised(path, &subject.program))
@@ -158,18 +193,19 @@ fn unoptimised_builds(
 }
 
 /// Outputs that were saved with an earlier release must keep passing. The trace has to be read twice for that.
-fn may_expect_released_layout(args: &RunArgs, subjects: &[Subject], effort: Effort) -> bool {
+fn may_expect_released_layout(request: &Request, subjects: &[Subject], effort: Effort) -> bool {
+    let args = &request.args;
     let measures =
         |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
     let checks_more = args.compare && effort == Effort::Unbounded
-        || args.check
+        || request.job.args.recorded.check
         || args.from.is_some()
         || !args.flip.is_empty();
     let is_loose = |file: &Path| {
         file.is_file() && recorded::header(file).is_ok_and(|header| !header.is_exact())
     };
     args.expect.as_deref().is_some_and(is_loose)
-        && args.traces().all(|trace| trace.is_file())
+        && request.job.files().all(|trace| trace.is_file())
         && !checks_more
         && subjects.iter().any(measures)
 }

@@ -1,120 +1,94 @@
 //! The options that a file of expected outputs records in its first line, so that its trace can run again without them.
 
-use super::RunArgs;
-use crate::cli::files::FileArgs;
+use super::describe::Request;
 use crate::folder::canonical;
-use crate::process::TimersBy;
-use clap::{Args, Command, Parser};
-use pasc_console::exit::Failed;
+use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
 use pasc_console::report::quoted;
+use pasc_job::file::{self, JobFile};
+use pasc_job::job::Job;
+use pasc_job::options::files::FileArgs;
+use pasc_job::options::{JobArgs, RecordedArgs, words};
 use pasc_snapshots::expected::{FORMAT, Header, Source};
-use std::ffi::OsString;
+use pasc_traces::jsonl::is_trace;
 use std::path::{Path, PathBuf};
 
-/// The options that change the outputs, besides those of [`FileArgs`]. No other one is taken from a file.
-const RECORDED: [&str; 14] = [
-    "--self",
-    "--param",
-    "--limit",
-    "--process",
-    "--seed",
-    "--incarnation",
-    "--timers",
-    "--until",
-    "--skip-malformed",
-    // Files have `--invariants` under its earlier name.
-    "--check",
-    SERVICE,
-    "--advance",
-    "--only",
-    "--trace",
-];
+/// The expected outputs of a project's first trace, and the ending of all others.
+pub(crate) const EXPECTED: &str = "expected.jsonl";
+/// Comes before each file after the first.
+const FURTHER_FILE: &str = "--trace=";
+/// Stands among the options if all processes come from `--process`.
+const NO_PROGRAM: &str = "only these processes";
 
-const SERVICE: &str = "--as-service";
-
-/// The options to record: those that were given, unless they have no effect.
-pub(super) fn options(args: &RunArgs) -> Vec<String> {
-    let defaults = [
-        "--seed=0",
-        "--incarnation=0",
-        timers_option(args.usual_timers()),
-    ];
-    let mut options = given(args);
-    options.retain(|option| !defaults.contains(&option.as_str()));
+/// The options to record, without those that have no effect. Files are named relative to the expected outputs.
+pub(super) fn options(job: &Job, expected: &Path) -> Vec<String> {
+    let folder = canonical(folder_of(expected));
+    let mut args = job.args.recorded.clone();
+    args.seed.take_if(|seed| *seed == 0);
+    args.incarnation.take_if(|count| *count == 0);
+    args.schedule
+        .timers
+        .take_if(|timers| *timers == job.usual_timers());
+    args.schedule.as_service &= job.file.is_none() || !job.is_foreign();
+    for (_, program) in &mut args.process {
+        *program = relative(Path::new(program), &folder).display().to_string();
+    }
+    // Options cannot describe several inputs.
+    let [input] = &job.inputs[..] else {
+        return words::of(&args);
+    };
+    args.files = input.args.clone();
+    let mut options = words::of(&args);
+    let further = input.files[1..].iter().map(|file| relative(file, &folder));
+    options.extend(further.map(|file| format!("{FURTHER_FILE}{}", file.display())));
+    options.extend(job.program.is_none().then(|| NO_PROGRAM.to_owned()));
     options
 }
 
-fn timers_option(timers: TimersBy) -> &'static str {
-    match timers {
-        TimersBy::Auto => "--timers=auto",
-        TimersBy::Trace => "--timers=trace",
+/// The inverse of [`options`].
+pub(super) fn job(
+    program: Option<&Path>,
+    trace: &Path,
+    expected: &Path,
+    options: &[String],
+) -> Result<Job, Failed> {
+    let mut program = program.map(Path::to_owned);
+    let mut files = vec![trace.to_owned()];
+    let mut others = Vec::new();
+    for option in options {
+        match option.strip_prefix(FURTHER_FILE) {
+            Some(file) => files.push(folder_of(expected).join(file)),
+            None if option == NO_PROGRAM => program = None,
+            None => others.push(option.clone()),
+        }
     }
-}
-
-/// Programs, and the files after the first trace, are named relative to the file of expected outputs.
-fn given(args: &RunArgs) -> Vec<String> {
-    let mut options = Vec::from_iter(args.own.iter().map(|it| format!("--self={it}")));
-    options.extend(
-        args.param
-            .iter()
-            .map(|(name, value)| format!("--param={name}={value}")),
-    );
-    options.extend(
-        args.limit
-            .iter()
-            .map(|(name, value)| format!("--limit={name}={value}")),
-    );
-    let folder = canonical(folder_of(args.expect.as_deref().unwrap_or(Path::new(""))));
-    for (address, program) in &args.process {
-        options.push(format!(
-            "--process={address}={}",
-            relative(Path::new(program), &folder).display()
-        ));
+    let mut recorded = parse(&others, expected)?;
+    for (_, program) in &mut recorded.process {
+        let beside = expected.with_file_name(&program);
+        if beside.exists() {
+            *program = beside.display().to_string();
+        }
     }
-    let others = [
-        args.seed.map(|seed| format!("--seed={seed}")),
-        args.incarnation
-            .map(|count| format!("--incarnation={count}")),
-        args.as_service.then(|| SERVICE.to_owned()),
-        args.advance
-            .as_ref()
-            .map(|time| format!("--advance={time}")),
-        args.timers.map(|timers| timers_option(timers).to_owned()),
-        args.until.map(|it| format!("--until={it}")),
-        (args.skip_malformed || args.malformed.as_deref() == Some("skip"))
-            .then(|| "--skip-malformed".to_owned()),
-        args.check.then(|| "--check".to_owned()),
-    ];
-    options.extend(others.into_iter().flatten());
-    options.extend(args.files.words());
-    options.extend(args.only.iter().map(|name| format!("--only={name}")));
-    options.extend(
-        args.traces()
-            .skip(1)
-            .map(|trace| format!("--trace={}", relative(trace, &folder).display())),
-    );
-    options.extend(args.file.is_none().then(|| NO_PROGRAM.to_owned()));
-    options
+    let args = JobArgs {
+        recorded,
+        ..JobArgs::default()
+    };
+    Ok(Job::of_options(program, files, args))
 }
 
-fn name_of(option: &str) -> &str {
-    option.split('=').next().unwrap_or(option)
+fn parse(options: &[String], expected: &Path) -> Result<RecordedArgs, Failed> {
+    words::parse(options)
+        .map_err(|why| Failed::file(expected.display(), format!("its options are wrong: {why}")))
 }
 
-fn is_for_files(option: &str) -> bool {
-    let command = FileArgs::augment_args(Command::new("files"));
-    let mut names = command
-        .get_arguments()
-        .filter_map(|argument| argument.get_long());
-    names.any(|name| name_of(option).strip_prefix("--") == Some(name))
+/// The options among these that say how to read a file.
+fn reading(options: &[String]) -> FileArgs {
+    words::parse(&words::among::<FileArgs>(options)).unwrap_or_default()
 }
 
 /// Whether these options read another system's records.
 pub(crate) fn reads_foreign(options: &[String]) -> bool {
-    options
-        .iter()
-        .any(|option| ["--as", "--type-field"].contains(&name_of(option)))
+    options.chunks(1).any(|option| reading(option).is_foreign())
 }
 
 /// The header of a file of expected outputs, even if the file is damaged, as long as that leaves no doubt.
@@ -141,94 +115,189 @@ fn read_options(expected: &Path) -> Result<Vec<String>, Failed> {
     })
 }
 
-/// What an option sets: `--seed` for `--seed=1`, and `--param=fee` for `--param=fee=3`.
-fn setting_of(option: &str) -> &str {
-    match option.match_indices('=').nth(1) {
-        Some((end, _)) if name_of(option) != "--trace" => &option[..end],
-        _ => name_of(option),
-    }
-}
-
-/// The arguments of `pasc run` with the options that an exact file has recorded. A given option replaces only its own setting, because
-/// a run that silently lacked the others could check much less.
-pub(super) fn completed(args: &RunArgs) -> Result<RunArgs, Failed> {
+/// Adds the options that an exact file has recorded.
+pub(super) fn completed(given: Job, expected: Option<&Path>) -> Result<Job, Failed> {
     // A pipe can be read only once.
-    let Some(expected) = args.expect.as_deref().filter(|expected| expected.is_file()) else {
-        return Ok(args.clone());
+    let Some(expected) = expected.filter(|expected| expected.is_file()) else {
+        return Ok(given);
     };
-    let given = given(args);
-    let mut options = match header(expected) {
+    let own = words::of(&given.args.recorded);
+    let mut files = given.inputs[0].files.clone();
+    let options = match header(expected) {
         Ok(header) if header.is_exact() && header.format <= FORMAT => header.options,
         // Without any option, the user may be relying on those that are lost.
-        Err(failed) if given.is_empty() => return Err(failed),
-        _ => return Ok(args.clone()),
+        Err(failed) if own.is_empty() && files.len() == 1 => return Err(failed),
+        _ => return Ok(given),
     };
-    options.retain(|option| {
-        given
-            .iter()
-            .all(|other| setting_of(other) != setting_of(option))
-    });
-    options.extend(given);
-    options.sort_by_key(|option| option == NO_PROGRAM);
-    let recorded = arguments(args.file.as_deref(), &args.trace[0], expected, &options)?;
-    Ok(RunArgs {
-        file: recorded.file,
-        trace: if args.traces().count() > 1 {
-            args.trace.clone()
-        } else {
-            recorded.trace
-        },
-        own: recorded.own,
-        param: recorded.param,
-        limit: recorded.limit,
-        process: recorded.process,
-        seed: recorded.seed,
-        incarnation: recorded.incarnation,
-        timers: recorded.timers,
-        until: recorded.until,
-        skip_malformed: recorded.skip_malformed,
-        check: recorded.check,
-        as_service: recorded.as_service,
-        advance: recorded.advance,
-        only: recorded.only,
-        files: recorded.files,
-        ..args.clone()
-    })
+    let saved = job(
+        given.program.as_deref(),
+        &files[0],
+        expected,
+        &words::missing(&options, &own),
+    )?;
+    if files.len() == 1 {
+        files = saved.files().cloned().collect();
+    }
+    let args = JobArgs {
+        recorded: parse(&[words::of(&saved.args.recorded), own].concat(), expected)?,
+        ..given.args
+    };
+    Ok(Job::of_options(saved.program, files, args))
 }
 
-/// The options of a trace. A new trace is read and run like the project's first one, whose outputs are in `expected.jsonl`.
+/// Says where the options come from that a user has not given.
+pub(super) fn explain(mut failed: Failed, request: &Request) -> Failed {
+    if let Some(expected) = &request.args.expect
+        && failed.code == Code::Usage
+        && request.origin.is_none()
+        && request.job.args != request.args.options
+    {
+        failed.text += &format!(
+            "\n   = with those in the first line of the expected outputs, the options are {}; to remove one, delete it there",
+            options(&request.job, expected).join(" ")
+        );
+    }
+    failed
+}
+
+/// If the trace of a run is a test of one process with further options: the run with those, and a note that names them.
+pub(super) fn as_tested(given: &Job) -> Option<(Job, String)> {
+    if given.file.is_some() {
+        return None;
+    }
+    let trace = given.files().next()?;
+    let mut candidates = [trace.with_added_extension(EXPECTED)]
+        .into_iter()
+        .chain(expected_of(trace));
+    let expected = candidates.find(|file| file.is_file())?;
+    let job = completed(given.clone(), Some(&expected)).ok()?;
+    // A table and a trace can have the same name, apart from the extension.
+    let is_of_other_file = job.is_foreign() && !given.is_foreign() && is_own_format(trace);
+    if job == *given || is_of_other_file || !job.args.recorded.process.is_empty() {
+        return None;
+    }
+    let options = shown(&options(&job, &expected));
+    Some((
+        job,
+        format!(
+            "note: with those in {}, the options are {options}",
+            expected.display()
+        ),
+    ))
+}
+
+fn is_own_format(trace: &Path) -> bool {
+    pasc_traces::Form::of_name(trace) == Some(pasc_traces::Form::Frames)
+        || trace.is_file() && is_trace(trace)
+}
+
+/// The options that the project in a folder uses for each kind of file, and the file that has them.
+fn of_project(folder: &Path) -> Option<(PathBuf, Vec<RecordedArgs>)> {
+    let path = folder.join(file::NAME);
+    if path.is_file()
+        && let Ok(Some(file)) = JobFile::read(&path)
+    {
+        let job = file.job(&file.without_files()).ok()?;
+        let of_inputs = job.inputs.into_iter().map(|input| {
+            let mut args = job.args.recorded.clone();
+            args.schedule.as_service &= !input.args.is_foreign();
+            args.files = input.args;
+            args
+        });
+        return Some((file.path, of_inputs.collect()));
+    }
+    let expected = Some(folder.join(EXPECTED)).filter(|file| file.is_file())?;
+    let options = words::among::<RecordedArgs>(&read_options(&expected).ok()?);
+    Some((expected, vec![words::parse(&options).ok()?]))
+}
+
+/// The options of a trace. A new trace is read and run like the project's job, or else like its first trace.
 pub(crate) fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, Failed> {
     if expected.exists() {
         return read_options(expected);
     }
-    let folder = canonical(folder_of(trace));
-    let project = folder
-        .parent()
-        .filter(|_| folder.ends_with("traces"))
-        .unwrap_or(&folder);
-    let mut options = read_options(&project.join("expected.jsonl")).unwrap_or_default();
-    options.retain(|option| {
-        option == SERVICE || name_of(option) == "--advance" || is_for_files(option)
-    });
-    if reads_foreign(&options) && pasc_traces::jsonl::is_trace(trace) {
-        return Ok(vec![SERVICE.to_owned()]);
+    let mut project = std::path::absolute(folder_of(trace)).unwrap_or_default();
+    if project.ends_with("traces") {
+        project.pop();
     }
-    Ok(options)
+    let (source, inputs) = of_project(&project).unwrap_or_default();
+    let [usual] = &inputs[..] else {
+        return Ok(Vec::new());
+    };
+    let mut args = RecordedArgs::default();
+    if file::is_job_name(&source) {
+        args.program = usual.program.clone();
+    }
+    if usual.files.is_foreign() && is_trace(trace) {
+        args.schedule.as_service = true;
+    } else {
+        args.schedule.as_service = usual.schedule.as_service;
+        args.schedule.advance = usual.schedule.advance.clone();
+        args.files = usual.files.clone();
+    }
+    Ok(words::of(&args))
 }
 
-/// Names the options for other systems' files that the program's project has recorded, but that this run lacks.
-pub(super) fn forgotten(args: &RunArgs) -> Option<String> {
-    let expected = folder_of(args.file.as_ref()?).join("expected.jsonl");
-    let mut options =
-        (args.files.is_foreign() && expected.is_file()).then(|| read_options(&expected).ok())??;
-    let given = args.files.words();
-    options.retain(|option| is_for_files(option) && !given.contains(option));
-    let options = Vec::from_iter(options.iter().map(|option| quoted(option))).join(" ");
-    (!options.is_empty()).then(|| format!("the project reads its own trace with further options, which this file may need too: {options}"))
+/// Names the options that the program's project has, but that this run lacks.
+pub(super) fn forgotten(Request { args, job, origin }: &Request) -> Option<String> {
+    if origin.is_some() || args.expect.is_some() {
+        return None;
+    }
+    let (source, inputs) = of_project(job.program.as_ref()?.parent()?)?;
+    let given = &job.args.recorded;
+    let trace = job.files().next()?;
+    let is_foreign = job.is_foreign() || trace.is_file() && !is_own_format(trace);
+    if file::is_job_name(&source) && !is_foreign {
+        return None;
+    }
+    let fits = |usual: &RecordedArgs| match (&usual.files.message, &given.files.message) {
+        (Some(usual), Some(given)) => pasc_traces::spelling::names::alike(usual, given),
+        _ => usual.files.is_foreign() || !is_foreign,
+    };
+    let mut usual = inputs.into_iter().find(fits)?;
+    usual.schedule.as_service &= !job.is_service();
+    usual.schedule.until = None;
+    usual.check = false;
+    usual.final_invariants = false;
+    if !is_foreign && usual.files.is_foreign() {
+        usual.files = FileArgs::default();
+    }
+    let options = shown(&words::missing(&words::of(&usual), &words::of(given)));
+    if options.is_empty() {
+        return None;
+    }
+    let mut note = format!(
+        "note: {} has options that this run lacks: {options}",
+        source.display()
+    );
+    if file::is_job_name(&source) {
+        note += "\n   = to run the job on this file, leave out the program";
+    }
+    Some(note)
 }
 
-/// Stands among the options if all processes come from `--process`.
-const NO_PROGRAM: &str = "only these processes";
+fn shown(options: &[String]) -> String {
+    Vec::from_iter(options.iter().map(|option| quoted(option))).join(" ")
+}
+
+/// The file that has the expected outputs of a trace, or would have them.
+pub(crate) fn expected_of(file: &Path) -> Option<PathBuf> {
+    let is_packed = file.extension().is_some_and(|extension| extension == "gz");
+    let unpacked = if is_packed {
+        &file.with_extension("")
+    } else {
+        file
+    };
+    let beside = unpacked.with_extension(EXPECTED);
+    match unpacked
+        .file_stem()?
+        .to_string_lossy()
+        .strip_suffix("trace")
+    {
+        Some(start) if !beside.exists() => Some(file.with_file_name(format!("{start}{EXPECTED}"))),
+        _ => (folder_of(file).ends_with("traces") || beside.exists()).then_some(beside),
+    }
+}
 
 fn folder_of(file: &Path) -> &Path {
     file.parent()
@@ -237,7 +306,7 @@ fn folder_of(file: &Path) -> &Path {
 }
 
 /// The way from a folder to a program. A built-in program keeps its name.
-fn relative(program: &Path, folder: &Path) -> PathBuf {
+pub(crate) fn relative(program: &Path, folder: &Path) -> PathBuf {
     let whole = canonical(folder_of(program)).join(program.file_name().unwrap_or_default());
     let mut up = PathBuf::new();
     for ancestor in folder.ancestors().filter(|_| program.exists()) {
@@ -247,68 +316,4 @@ fn relative(program: &Path, folder: &Path) -> PathBuf {
         }
     }
     program.to_owned()
-}
-
-#[derive(Parser)]
-struct Recorded {
-    #[command(flatten)]
-    args: RunArgs,
-}
-
-pub(super) fn arguments(
-    program: Option<&Path>,
-    trace: &Path,
-    expected: &Path,
-    options: &[String],
-) -> Result<RunArgs, Failed> {
-    let (options, program) = match options.split_last() {
-        Some((last, options)) if last == NO_PROGRAM => (options, None),
-        _ => (options, program),
-    };
-    let wrong =
-        |why: &str| Failed::file(expected.display(), format!("its options are wrong: {why}"));
-    if let Some(other) = options
-        .iter()
-        .find(|option| !RECORDED.contains(&name_of(option)) && !is_for_files(option))
-    {
-        return Err(wrong(&format!(
-            "`{other}` is not one of {}, or an option for other systems' files",
-            RECORDED.join(", ")
-        )));
-    }
-    let named =
-        |option: &str, path: &Path| OsString::from_iter([option.as_ref(), path.as_os_str()]);
-    let mut words = vec![
-        "pasc run".into(),
-        named("--trace=", trace),
-        named("--expect=", expected),
-    ];
-    words.extend(options.iter().map(OsString::from));
-    words.extend(
-        program
-            .into_iter()
-            .flat_map(|program| ["--".into(), program.into()]),
-    );
-    let parsed = Recorded::try_parse_from(words);
-    let mut args = parsed
-        .map_err(|it| {
-            wrong(
-                it.to_string()
-                    .lines()
-                    .next()
-                    .unwrap_or_default()
-                    .trim_start_matches("error: "),
-            )
-        })?
-        .args;
-    for (_, program) in &mut args.process {
-        let beside = expected.with_file_name(&program);
-        if beside.exists() {
-            *program = beside.display().to_string();
-        }
-    }
-    for further in &mut args.trace[1..] {
-        *further = folder_of(expected).join(&further);
-    }
-    Ok(args)
 }

@@ -1,15 +1,18 @@
-//! Runs a trace of a project with the options that its file of expected outputs has recorded, for `pasc test` and for tests in Rust.
+//! Runs a trace of a project with the options of its job or of its snapshot, for `pasc test` and for tests in Rust.
 
-use super::{Context, NodeSupport, RunArgs, SavedState, recorded, run_reviewed};
+use super::describe::Request;
+use super::{Context, NodeSupport, RunArgs, SavedState, recorded, run_reviewed, tools};
 use crate::cli::inspect::InspectArgs;
 use crate::cli::mode::ModeName;
 use crate::coverage::Coverage;
-use crate::process::Subject;
 use crate::run::Transcript;
 use pasc_compare::Effort;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record};
 use pasc_console::review::Review;
+use pasc_job::feed::Records;
+use pasc_job::file::Changes;
+use pasc_job::machine::Subject;
 use pasc_snapshots::expected::Format;
 use pasc_vm::record::contents::Contents;
 use std::cell::RefCell;
@@ -19,13 +22,15 @@ pub struct SavedTrace<'a> {
     pub program: &'a Path,
     pub trace: &'a Path,
     pub expected: &'a Path,
+    /// A job file and the index of a test in it. These then decide the program, the files and the options.
+    pub job: Option<(&'a Path, usize)>,
 }
 
 impl SavedTrace<'_> {
     /// Compares the run with its file, or answers the question in `inspect`.
     pub(crate) fn run(&self, review: &Review, inspect: &InspectArgs) -> Result<Code, Failed> {
-        self.run_with(&self.options()?, &self.context(review), &|args| {
-            args.inspect = inspect.clone()
+        self.run_with(&self.options()?, &self.context(review), &|request| {
+            request.args.inspect = inspect.clone()
         })
     }
 
@@ -38,7 +43,9 @@ impl SavedTrace<'_> {
             ..self.context(&review)
         };
         record(false, || {
-            self.run_with(&self.options()?, &context, &|args| args.coverage.enable())
+            self.run_with(&self.options()?, &context, &|request| {
+                request.args.coverage.enable()
+            })
         })
         .0
         .ok();
@@ -57,9 +64,9 @@ impl SavedTrace<'_> {
             effort: Effort::Bounded,
             ..self.context(review)
         };
-        match self.run_with(&options, &context, &|args| args.compare = true)? {
-            Code::Done => self.run_with(&options, &context, &|args| {
-                args.mode = vec![ModeName::Plain]
+        match self.run_with(&options, &context, &|request| request.args.compare = true)? {
+            Code::Done => self.run_with(&options, &context, &|request| {
+                request.job.args.protection.mode = vec![ModeName::Plain]
             }),
             code => Ok(code),
         }
@@ -86,7 +93,37 @@ impl SavedTrace<'_> {
         }
     }
 
+    /// Whether the program takes the options, and can read the first record.
+    pub(crate) fn fits(&self) -> bool {
+        let (read, _) = record(false, || {
+            let request = self.request(&self.options()?)?;
+            let programs = tools::programs(&request.job, crate::load::program)?;
+            let plan = request.plan(&programs, ModeName::Plain, None)?;
+            Records::open(&plan.reading, plan.subjects[0].whose())?.read_or_skip(false)
+        });
+        read.is_ok()
+    }
+
+    fn request(&self, options: &[String]) -> Result<Request, Failed> {
+        let args = RunArgs {
+            expect: Some(self.expected.to_owned()),
+            ..RunArgs::default()
+        };
+        let Some((file, test)) = self.job else {
+            let job = recorded::job(Some(self.program), self.trace, self.expected, options)?;
+            return Ok(Request::of_job(args, job));
+        };
+        let changes = Changes {
+            test: Some(test),
+            ..Changes::default()
+        };
+        Request::of_file(args, file, changes)
+    }
+
     fn options(&self) -> Result<Vec<String>, Failed> {
+        if self.job.is_some() {
+            return Ok(Vec::new());
+        }
         recorded::options_for(self.trace, self.expected)
     }
 
@@ -104,14 +141,13 @@ impl SavedTrace<'_> {
         &self,
         options: &[String],
         context: &Context,
-        adjust: &dyn Fn(&mut RunArgs),
+        adjust: &dyn Fn(&mut Request),
     ) -> Result<Code, Failed> {
         pasc_traces::inputs::release(self.expected);
         let parse = || {
-            let mut args =
-                recorded::arguments(Some(self.program), self.trace, self.expected, options)?;
-            adjust(&mut args);
-            Ok::<_, Failed>(args)
+            let mut request = self.request(options)?;
+            adjust(&mut request);
+            Ok::<_, Failed>(request)
         };
         run_reviewed([&parse()?, &parse()?], context)
     }

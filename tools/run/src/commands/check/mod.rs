@@ -4,7 +4,7 @@
 
 mod diagnostics;
 
-use crate::cli::run::NodeSupport;
+use crate::cli::run::{NodeSupport, check_job};
 use crate::commands::folders;
 use crate::folder::{Imports, canonical};
 use crate::load::unloaded::Unloaded;
@@ -14,6 +14,7 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{count, say};
+use pasc_job::file::{JobFile, is_job_name};
 use pasc_lang::{MAX_DIAGNOSTICS, Scope, SourceFile};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -21,7 +22,7 @@ use std::path::{Path, PathBuf};
 /// Check programs for errors
 #[derive(Args)]
 pub struct CheckArgs {
-    /// Programs, cluster files, or directories to search for programs
+    /// Programs, job files, cluster files, or directories to search for programs
     #[arg(default_value = ".", value_name = "PATH")]
     pub files: Vec<PathBuf>,
     /// Print each error and warning as a JSON object on stdout
@@ -67,6 +68,15 @@ pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
         let round: BTreeSet<_> = round.iter().collect();
         left.retain(|file| !round.contains(file) && !checker.covered.contains(&canonical(file)));
     }
+    if code == Code::Done {
+        for path in &args.files {
+            for file in folders::Found::below(path)?.jobs {
+                let checked =
+                    JobFile::read(&file).and_then(|job| job.iter().try_for_each(check_job));
+                code = code.max(checked.map_or_else(|failed| failed.report(), |()| Code::Done));
+            }
+        }
+    }
     checker.json.map_or(Ok(()), |mut out| out.flush())?;
     if code == Code::Done && args.deny_warnings && checker.warnings > 0 {
         return Err(Failed::new(
@@ -103,6 +113,12 @@ struct Checker<'a> {
 impl Checker<'_> {
     /// Checks a file with its modules. Unless it `is_program`, it may rely on the code that is already compiled.
     fn check(&mut self, path: &Path, is_program: bool) -> Result<(), Failed> {
+        if is_job_name(path)
+            && let Some(job) = JobFile::read(path)?
+        {
+            self.check(&job.program, true)?;
+            return check_job(&job);
+        }
         if path.extension().is_some_and(|ending| ending == "toml") {
             return self.node.check_cluster_file(path);
         }

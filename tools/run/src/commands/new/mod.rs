@@ -1,24 +1,24 @@
-//! `pasc new`: creates a folder with a program, its tests and its listing, and either a trace or a cluster file.
+//! `pasc new`: creates a folder with a program, its tests and its listing, and either a job with a trace or a cluster file.
 //!
 //! The folder is complete or not there, and replaces nothing. The templates lie beside this file; `NAME` and
 //! `PORT` in them are replaced.
 
 use crate::cli::files::FileArgs;
-use crate::cli::run::SavedTrace;
-use crate::process::Subject;
+use crate::cli::run::{SavedTrace, relative};
 use crate::sample::Sample;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, count_grouped, quoted, say};
 use pasc_console::unfinished::Unfinished;
+use pasc_job::file::{self, keys, patterns};
+use pasc_job::options::words;
 use pasc_lang::SourceFile;
 use pasc_snapshots::expected::{Format, Header};
 use pasc_snapshots::listing;
 use pasc_vm::Program;
-use pasc_vm::process::Options;
 use std::path::{Path, PathBuf};
 
-/// Create a project with a program, tests, a trace and a listing
+/// Create a project with a program, a job file, tests, a trace and a listing
 #[derive(Args)]
 pub struct NewArgs {
     /// Directory of the project; its last part names the program: a lowercase letter, then lowercase letters, digits, `-` or `_`
@@ -45,8 +45,6 @@ struct Project {
     trace: Option<(String, Vec<String>)>,
     /// What to say about it, if anything.
     remark: String,
-    /// The command to try first.
-    command: String,
 }
 
 /// The longest name of a project, in characters.
@@ -112,8 +110,7 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
         files,
         trace,
         remark,
-        command,
-    } = match (&args.sample, args.files.words().first()) {
+    } = match (&args.sample, words::of(&args.files).first()) {
         (Some(file), _) => from_sample(name, file, args)?,
         (None, Some(option)) => {
             return Err(Failed::usage(format!("`{option}` needs `--sample FILE`")));
@@ -134,6 +131,7 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
             program: &inside.join(format!("{name}.pasc")),
             trace: &inside.join(trace),
             expected: &inside.join("expected.jsonl"),
+            job: None,
         };
         let text = format!(
             "{}\n{}",
@@ -143,70 +141,57 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
         std::fs::write(saved.expected, text).map_err(unwritten)?;
     }
     project.finish().map_err(unwritten)?;
+    let commands = if args.replicated {
+        "pasc test --all\n  pasc sim cluster.toml"
+    } else {
+        "pasc test\n  pasc run"
+    };
     say(format!(
-        "Created the project `{name}`. {remark}Try:\n\n  cd {}\n  pasc test --all\n  {command}",
+        "Created the project `{name}`. {remark}Try:\n\n  cd {}\n  {commands}",
         quoted(&shown)
     ));
     Ok(Code::Done)
 }
 
 fn from_template(name: &str, folder: &Path, is_replicated: bool) -> Result<Project, Failed> {
-    let (files, command) = if is_replicated {
-        (&REPLICATED_FILES[..], "pasc sim cluster.toml".to_owned())
+    let files = if is_replicated {
+        REPLICATED_FILES
     } else {
-        (
-            &FILES[..],
-            format!("pasc run {name}.pasc --trace trace.jsonl --as-service"),
-        )
+        FILES
     };
     let port = format!("port = {}", first_port(folder));
     let fill = |text: &str| text.replace("NAME", name).replace("port = PORT", &port);
     let mut files = Vec::from_iter(files.iter().map(|(file, text)| (fill(file), fill(text))));
     let (file, source) = &files[0];
     files.push(listing_of(file, &compile(file, source)?));
+    if !is_replicated {
+        files.push(job_file(
+            name,
+            "messages",
+            "trace.jsonl",
+            "trace.jsonl",
+            &[],
+        ));
+    }
     Ok(Project {
         files,
         trace: (!is_replicated)
             .then(|| ("trace.jsonl".to_owned(), vec!["--as-service".to_owned()])),
         remark: String::new(),
-        command,
     })
 }
 
 fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Failed> {
     let mut sample = Sample::of(path, &args.files, args.skip_malformed)?;
     let file = format!("{name}.pasc");
-    let subject = Subject {
-        name: file.clone(),
-        program: compile(&file, &sample.source)?,
-        options: Options::reproducible(name).sealed(),
-    };
-    sample.check(&subject)?;
+    let program = compile(&file, &sample.source)?;
+    sample.check(&file, &program)?;
     sample.notes.iter().for_each(say);
-    let options = Vec::from_iter(
-        sample
-            .words()
-            .iter()
-            .map(|word| match word.split_once('=') {
-                Some((option, value)) if !value.starts_with('-') => {
-                    format!("{option} {}", quoted(value))
-                }
-                _ => quoted(word),
-            }),
-    );
-    let command = |trace: &str| {
-        format!(
-            "pasc run {file} --trace {} {} --output bodies",
-            quoted(trace),
-            options.join(" ")
-        )
-    };
     let (trace, _) = &sample.trace;
     let readme = include_str!("sample.md")
         .replace("NAME", name)
-        .replace("TRACE", trace)
-        .replace("COMMAND", &command(trace));
-    let whole = std::path::absolute(path).map_err(|error| Failed::read(path.display(), &error))?;
+        .replace("TRACE", trace);
+    let whole = patterns::escaped(&relative(path, &patterns::resolved(&args.folder)));
     Ok(Project {
         remark: format!(
             "Its declarations fit {} of {}.\nCopied {} into {trace} and expected.jsonl; check both for private data before you commit them. ",
@@ -215,15 +200,36 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
             count(sample.copied, "record")
         ),
         trace: Some((trace.clone(), sample.words())),
-        command: command(&whole.to_string_lossy()),
         files: vec![
-            listing_of(&file, &subject.program),
+            job_file(name, "records", &whole, trace, &sample.words()),
+            listing_of(&file, &program),
             (file, sample.source),
             sample.trace,
             ("README.md".to_owned(), readme),
             (".gitignore".to_owned(), "*.pascb\n".to_owned()),
         ],
     })
+}
+
+/// The name and text of a job file whose `input` reads `file`, and whose test reads `trace`.
+fn job_file(
+    name: &str,
+    input: &str,
+    file: &str,
+    trace: &str,
+    options: &[String],
+) -> (String, String) {
+    let reading = words::among::<FileArgs>(options);
+    let text = format!(
+        include_str!("job.template"),
+        program = keys::quoted(&format!("{name}.pasc")),
+        options = keys::lines(&words::missing(options, &reading)),
+        input = input,
+        file = keys::quoted(file),
+        reading = keys::lines(&reading),
+        trace = keys::quoted(trace),
+    );
+    (file::NAME.to_owned(), text)
 }
 
 fn compile(file: &str, text: &str) -> Result<Program, Failed> {

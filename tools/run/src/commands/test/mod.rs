@@ -1,6 +1,7 @@
 //! `pasc test`: runs the tests in programs, each in every mode and against the unoptimised build.
 
 mod build;
+mod jobs;
 mod report;
 mod rerun;
 mod shared;
@@ -36,7 +37,7 @@ Examples:
   Run the tests of all programs in this directory and below:
     pasc test
 
-  Also check the traces against their expected outputs, and the listings; then review what has changed:
+  Also check the traces and the listings, which in a job needs no option; then review what has changed:
     pasc test --all
     pasc test --accept
 
@@ -47,14 +48,14 @@ Examples:
   Run only the tests with `deposit` in their names, and repeat them whenever the program changes:
     pasc test bank.pasc --filter deposit --watch";
 
-/// Run the tests in your programs; with `--all`, also check their traces and listings
+/// Run the tests in your programs; with a job file or `--all`, also check traces and listings
 #[derive(Args)]
 #[command(after_help = TEST_EXAMPLES)]
 pub struct TestArgs {
-    /// Programs, test files, traces, listings, or directories to search for programs
+    /// Programs, test files, job files, traces, listings, or directories to search for programs
     #[arg(default_value = ".", value_name = "PATH")]
     files: Vec<PathBuf>,
-    /// Also check the traces against their expected outputs, and the programs against their listings
+    /// Also check the traces against their expected outputs, and the programs against their listings [default in the folder of a job]
     #[arg(long)]
     all: bool,
     /// Like `--all`, but save the changed outputs and listings; on a terminal, ask about each
@@ -170,7 +171,7 @@ fn run_all(args: &TestArgs) -> Result<Code, Failed> {
         report.refuse_if_empty(filter)?;
     }
     if !sources.is_empty() {
-        report.summarise();
+        report.summarise(&snapshots.skipped);
     }
     if !report.has_broken_files() {
         code = code.max(snapshots.check(args, &mut report)?);

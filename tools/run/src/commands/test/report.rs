@@ -8,7 +8,7 @@ use pasc_lang::SourceFile;
 use pasc_vm::process::{Lockstep, Mode};
 use serde_json::json;
 use std::fmt::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 /// One test, in every mode.
@@ -23,7 +23,7 @@ pub(super) struct Tested<'a> {
     pub(super) failed: Option<FailedTest>,
 }
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq)]
 pub(super) enum Kind {
     Test,
     Trace,
@@ -64,6 +64,7 @@ impl Report {
                 cases: String::new(),
                 tests: 0,
                 failures: 0,
+                skipped: 0,
             }),
             passed: 0,
             failed: 0,
@@ -165,15 +166,34 @@ impl Report {
         )))
     }
 
-    /// Prints the totals of the tests in programs.
-    pub(super) fn summarise(&self) {
+    /// Prints the totals of the tests in programs, and of the traces and listings that were skipped.
+    pub(super) fn summarise(&mut self, skipped: &[(Kind, PathBuf)]) {
+        if let Some(junit) = &mut self.junit {
+            skipped.iter().for_each(|(_, file)| junit.skip(file));
+        }
         let broken = match self.broken {
             0 => String::new(),
             broken => format!(", {} could not be tested", count(broken, "file")),
         };
         let tests = count(self.passed, "test");
-        say(format!("{tests} passed, {} failed{broken}", self.failed));
+        say(format!(
+            "{tests} passed, {} failed{broken}{}",
+            self.failed,
+            skipped_text(skipped)
+        ));
     }
+}
+
+fn skipped_text(skipped: &[(Kind, PathBuf)]) -> String {
+    let mut parts = Vec::new();
+    for (kind, noun) in [(Kind::Trace, "trace"), (Kind::Listing, "listing")] {
+        let number = skipped.iter().filter(|(own, _)| *own == kind).count();
+        parts.extend((number > 0).then(|| count(number, noun)));
+    }
+    if parts.is_empty() {
+        return String::new();
+    }
+    format!("; skipped {}, which `--all` checks", parts.join(" and "))
 }
 
 fn outcome(has_passed: bool) -> String {
@@ -224,6 +244,7 @@ struct Junit {
     cases: String,
     tests: usize,
     failures: usize,
+    skipped: usize,
 }
 
 impl Junit {
@@ -255,6 +276,15 @@ impl Junit {
         );
     }
 
+    fn skip(&mut self, file: &Path) {
+        self.skipped += 1;
+        let _ = writeln!(
+            self.cases,
+            "    <testcase classname=\"{0}\" name=\"{0}\">\n      <skipped message=\"`pasc test --all` checks it\"/>\n    </testcase>",
+            escape(&file.to_string_lossy())
+        );
+    }
+
     fn broken(&mut self, file: &str, text: &str) {
         let _ = writeln!(
             self.cases,
@@ -266,9 +296,12 @@ impl Junit {
     }
 
     fn finish(mut self, errors: usize) -> Result<(), Failed> {
-        let tests = self.tests + errors;
+        let tests = self.tests + errors + self.skipped;
         let failed = self.failures;
-        let counts = format!("tests=\"{tests}\" failures=\"{failed}\" errors=\"{errors}\"");
+        let mut counts = format!("tests=\"{tests}\" failures=\"{failed}\" errors=\"{errors}\"");
+        if self.skipped > 0 {
+            counts += &format!(" skipped=\"{}\"", self.skipped);
+        }
         let text = format!(
             "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n  <testsuite \
              name=\"pasc\" {counts}>\n{}  </testsuite>\n</testsuites>\n",

@@ -1,61 +1,113 @@
 //! Runs traces and listings as tests, each under the name of its file.
 
 use super::TestArgs;
+use super::jobs;
 use super::report::{Kind, Report};
 use super::traces::{self, Trace};
-use crate::cli::run::SavedTrace;
+use crate::cli::run::{SavedTrace, check_job};
+use crate::commands::folders::Found;
 use crate::commands::listing::{self, Listing, Tally, is_listing_name};
 use crate::coverage::Coverage;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{count, quoted, say};
+use pasc_console::report::{count, quoted, record, say};
 use pasc_console::review::Review;
+use pasc_job::file::{JobFile, is_job_name};
 use pasc_snapshots::listing::Extension;
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
-/// Whether a path names a trace, a listing or a folder with only traces.
+/// Whether a path names a trace, a listing, a job file or a folder with only traces.
 pub(super) fn is_snapshot(path: &Path) -> bool {
     if path.is_dir() {
         return !traces::in_folder(path).is_empty();
     }
-    traces::is_trace_name(path) || is_listing_name(path)
+    traces::is_trace_name(path) || is_listing_name(path) || is_job_name(path)
 }
 
 #[derive(Default)]
 pub(super) struct Snapshots {
     traces: Vec<Trace>,
     listings: Vec<Listing>,
+    jobs: Vec<JobFile>,
+    /// What only `--all` would check.
+    pub(super) skipped: Vec<(Kind, PathBuf)>,
 }
 
 impl Snapshots {
-    /// Those that the arguments name, and with `--all` those of the named programs and folders.
+    /// Those that the arguments name, those in the folders of jobs, and with `--all` those of all named programs and folders.
     pub(super) fn find(args: &TestArgs) -> Result<Snapshots, Failed> {
         let mut found = Snapshots::default();
-        for path in args
-            .files
-            .iter()
-            .filter(|path| args.wants_all() || is_snapshot(path))
-        {
+        for path in &args.files {
             if !is_snapshot(path) {
-                found.traces.extend(traces::below(path)?);
+                found.add_project(path, args.wants_all())?;
             } else if path.is_dir() {
                 found.traces.extend(traces::in_folder(path));
-                continue;
-            } else if !is_listing_name(path) {
-                found.traces.push(traces::named(path)?);
-                continue;
+            } else if is_listing_name(path) {
+                found
+                    .listings
+                    .extend(listing::find(path, Extension::Listing)?);
+            } else if is_job_name(path) {
+                let job = JobFile::read(path)?.ok_or_else(|| {
+                    Failed::in_file(path, "this is a cluster file; `pasc sim` tests it")
+                })?;
+                found.traces.extend(jobs::tests(&job));
+                found.jobs.push(job);
+            } else {
+                found.traces.extend(traces::named(path)?);
             }
-            found
-                .listings
-                .extend(listing::find(path, Extension::Listing)?);
         }
         let mut seen = BTreeSet::new();
-        found.traces.retain(|trace| seen.insert(trace.file.clone()));
+        found
+            .traces
+            .retain(|trace| seen.insert((trace.file.clone(), trace.job.clone())));
         found
             .listings
-            .retain(|listing| seen.insert(listing.file.clone()));
+            .retain(|listing| seen.insert((listing.file.clone(), None)));
+        found
+            .skipped
+            .retain(|(_, file)| seen.insert((file.clone(), None)));
         Ok(found)
+    }
+
+    /// Adds those of a program or a folder.
+    fn add_project(&mut self, path: &Path, wants_all: bool) -> Result<(), Failed> {
+        let (jobs, broken) = jobs::read(&Found::below(path)?.jobs);
+        let files = jobs
+            .iter()
+            .map(|job| &job.path)
+            .chain(broken.iter().map(|test| &test.file));
+        let folders = Vec::from_iter(files.filter_map(|file| file.parent()));
+        let is_wanted = |file: &Path| {
+            let file = file.strip_prefix(".").unwrap_or(file);
+            wants_all
+                || folders
+                    .iter()
+                    .any(|folder| file.starts_with(folder.strip_prefix(".").unwrap_or(folder)))
+        };
+        let traces = if wants_all || !folders.is_empty() {
+            traces::below(path)?
+        } else if path.is_dir() || traces::has_snapshots(traces::folder_of(path)) {
+            record(false, || traces::below(path)).0.unwrap_or_default()
+        } else {
+            Vec::new()
+        };
+        for trace in traces {
+            if is_wanted(&trace.file) {
+                self.traces.push(trace);
+            } else {
+                self.skipped.push((Kind::Trace, trace.file));
+            }
+        }
+        for listing in listing::find(path, Extension::Listing)? {
+            if is_wanted(&listing.file) {
+                self.listings.push(listing);
+            } else if listing.file.exists() {
+                self.skipped.push((Kind::Listing, listing.file));
+            }
+        }
+        self.jobs.extend(jobs);
+        Ok(())
     }
 
     /// Keeps those whose names contain a text.
@@ -69,6 +121,8 @@ impl Snapshots {
         };
         self.traces.retain(|trace| is_wanted(&trace.file));
         self.listings.retain(|listing| is_wanted(&listing.file));
+        self.skipped
+            .retain(|(_, file)| file.to_string_lossy().contains(text));
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -81,23 +135,27 @@ impl Snapshots {
             [&trace.file, &trace.expected]
                 .into_iter()
                 .chain(&trace.program)
+                .chain(&trace.inputs)
         });
         traces
             .chain(self.listings.iter().map(|listing| &listing.file))
+            .chain(self.jobs.iter().map(|job| &job.path))
             .map(|file| file.as_path())
     }
 
     pub(super) fn cover(&self, coverage: &RefCell<Coverage>) {
         self.traces
             .iter()
-            .flat_map(saved)
+            .flat_map(Trace::saved)
             .for_each(|trace| trace.cover(coverage));
     }
 
     /// Acts on `--explain` and `--changes`.
     pub(super) fn inspect(&self, args: &TestArgs) -> Result<Code, Failed> {
         match (&self.traces[..], &args.files[..]) {
-            ([trace], [_]) => saved(trace)?.run(&Review::new(false, false), &args.inspect),
+            ([trace], [_]) => trace
+                .saved()?
+                .run(&Review::new(false, false), &args.inspect),
             _ => Err(Failed::usage(
                 "`--explain` and `--changes` need one trace, as in `pasc test trace.jsonl --explain 7`",
             )),
@@ -107,9 +165,25 @@ impl Snapshots {
     pub(super) fn check(&self, args: &TestArgs, report: &mut Report) -> Result<Code, Failed> {
         let review = Review::of_project(args.accept, args.full, accept_command(args));
         let mut codes = Vec::new();
+        for job in self.jobs.iter().filter(|job| job.tests.is_empty()) {
+            match check_job(job) {
+                Ok(()) => say(format!(
+                    "note: {} has no `[test]`, so the job itself has not run",
+                    job.path.display()
+                )),
+                Err(failed) => {
+                    codes.push(report.run_snapshot(Kind::Trace, &job.path, || Err(failed))?)
+                }
+            }
+        }
         for trace in &self.traces {
             codes.push(report.run_snapshot(Kind::Trace, &trace.file, || {
-                let saved = saved(trace)?;
+                let saved = trace.saved()?;
+                if review.may_accept() {
+                    let folder = traces::folder_of(saved.expected);
+                    std::fs::create_dir_all(folder)
+                        .map_err(|error| Failed::write(folder.display(), &error))?;
+                }
                 saved
                     .run(&review, &args.inspect)
                     .map_err(|failed| with_advice(failed, &saved))
@@ -135,14 +209,6 @@ impl Snapshots {
     }
 }
 
-fn saved(trace: &Trace) -> Result<SavedTrace<'_>, Failed> {
-    Ok(SavedTrace {
-        program: trace.program.as_ref().map_err(Failed::clone)?,
-        trace: &trace.file,
-        expected: &trace.expected,
-    })
-}
-
 /// The command that accepts what this one has checked, and nothing else.
 fn accept_command(args: &TestArgs) -> String {
     let paths = args.files.iter().filter(|path| *path != Path::new("."));
@@ -159,7 +225,7 @@ fn accept_command(args: &TestArgs) -> String {
 
 /// The options of a trace are those of `pasc run`, which this command does not have.
 fn with_advice(mut failed: Failed, saved: &SavedTrace) -> Failed {
-    if failed.code != Code::Found {
+    if failed.code != Code::Found && saved.job.is_none() {
         let [program, trace, expected] = [saved.program, saved.trace, saved.expected]
             .map(|path| quoted(&path.to_string_lossy()));
         failed.text += &format!(

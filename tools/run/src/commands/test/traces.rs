@@ -2,17 +2,16 @@
 //!
 //! A project may keep CSV and JSON files for other purposes, so such a file is a trace only if recorded options say how to read it.
 
-use crate::cli::run::{options_for, reads_foreign};
-use crate::commands::folders::{Found, may_be_trace};
+use super::jobs;
+use crate::cli::run::{EXPECTED, SavedTrace, expected_of, options_for, reads_foreign};
+use crate::commands::folders::Found;
 use crate::commands::listing;
 use crate::folder::canonical;
-use crate::project::{self, MAX_LEVELS};
+use crate::project::{self, MAX_LEVELS, may_be_trace};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_traces::jsonl;
 use std::path::{Path, PathBuf};
-
-const EXPECTED: &str = "expected.jsonl";
 
 /// A trace as a test.
 pub(super) struct Trace {
@@ -21,21 +20,84 @@ pub(super) struct Trace {
     pub(super) expected: PathBuf,
     /// The error says why the test cannot run.
     pub(super) program: Result<PathBuf, Failed>,
+    /// The job file that has this test, and the index of the test.
+    pub(super) job: Option<(PathBuf, usize)>,
+    /// The files that such a test reads.
+    pub(super) inputs: Vec<PathBuf>,
+}
+
+impl Trace {
+    fn new(file: PathBuf, expected: PathBuf, programs: &[PathBuf]) -> Trace {
+        Trace {
+            program: program_of(&file, &expected, programs),
+            file,
+            expected,
+            job: None,
+            inputs: Vec::new(),
+        }
+    }
+
+    pub(super) fn failing(file: &Path, why: Failed) -> Trace {
+        Trace {
+            program: Err(why),
+            ..Trace::new(file.to_owned(), file.to_owned(), &[])
+        }
+    }
+
+    pub(super) fn saved(&self) -> Result<SavedTrace<'_>, Failed> {
+        Ok(SavedTrace {
+            program: self.program.as_ref().map_err(Failed::clone)?,
+            trace: &self.file,
+            expected: &self.expected,
+            job: self
+                .job
+                .as_ref()
+                .map(|(file, test)| (file.as_path(), *test)),
+        })
+    }
 }
 
 /// The traces below a folder, or those of a program, in and below its folder.
 pub(super) fn below(path: &Path) -> Result<Vec<Trace>, Failed> {
     let found = Found::below(if path.is_dir() { path } else { folder_of(path) })?;
+    for link in found.links.iter().filter(|link| has_snapshots(link)) {
+        say(format!(
+            "note: skipped {}, which is behind a symbolic link; name it to check it",
+            link.display()
+        ));
+    }
     let mut traces = in_project(&found);
     if !path.is_dir() {
-        traces.retain(|trace| {
-            trace
-                .program
-                .as_ref()
-                .is_ok_and(|program| canonical(program) == canonical(path))
+        traces.retain(|trace| match &trace.program {
+            Ok(program) => canonical(program) == canonical(path),
+            Err(_) if trace.file == trace.expected && name(&trace.file).ends_with(EXPECTED) => {
+                say(format!(
+                    "note: skipped {}, because no trace belongs to it",
+                    trace.file.display()
+                ));
+                false
+            }
+            // It may belong to this program.
+            Err(_) => project_of(&trace.file)
+                .is_ok_and(|project| canonical(&project) == canonical(folder_of(path))),
         });
     }
     Ok(traces)
+}
+
+/// Whether a folder, or one directly inside it, has expected outputs.
+pub(super) fn has_snapshots(folder: &Path) -> bool {
+    let entries = |folder: &Path| {
+        folder
+            .read_dir()
+            .into_iter()
+            .flatten()
+            .flatten()
+            .map(|entry| entry.path())
+    };
+    let is_snapshot = |file: &Path| name(file).ends_with(EXPECTED);
+    entries(folder)
+        .any(|entry| is_snapshot(&entry) || entries(&entry).any(|file| is_snapshot(&file)))
 }
 
 /// The traces in and below a folder that has no programs, such as `traces`.
@@ -66,22 +128,30 @@ fn is_text(file: &Path) -> bool {
         .any(|ending| name(file).ends_with(ending))
 }
 
-/// The trace that a user has named, by its own file or by that of its expected outputs.
-pub(super) fn named(path: &Path) -> Result<Trace, Failed> {
-    path.metadata()
-        .map_err(|error| Failed::read(path.display(), &error))?;
-    let found = Found::below(&project_of(path)?)?;
+/// The tests that a user has named, by a file that they read or by that of their expected outputs.
+pub(super) fn named(path: &Path) -> Result<Vec<Trace>, Failed> {
+    // A job's test has a name before it has a snapshot.
+    let exists = path
+        .metadata()
+        .map(drop)
+        .map_err(|error| Failed::read(path.display(), &error));
+    let project = project_of(path).map_err(|failed| exists.clone().err().unwrap_or(failed))?;
+    let found = Found::below(&project)?;
     let is_named = |file: &Path| {
         name(file) == name(path) && canonical(folder_of(file)) == canonical(folder_of(path))
     };
     // Notes about the project's other files would be out of place.
     let (traces, _) = record(false, || in_project(&found));
-    if let Some(trace) = traces
+    let (own, mut others): (Vec<_>, Vec<_>) = traces
         .into_iter()
-        .find(|trace| is_named(&trace.file) || is_named(&trace.expected))
-    {
-        return Ok(trace);
+        .partition(|trace| is_named(&trace.file) || is_named(&trace.expected));
+    others.retain(|trace| {
+        pasc_job::file::is_job_name(&trace.file) || trace.inputs.iter().any(|file| is_named(file))
+    });
+    if let Some(traces) = [own, others].into_iter().find(|traces| !traces.is_empty()) {
+        return Ok(traces);
     }
+    exists?;
     let expected = path.with_extension(EXPECTED);
     let listed = found
         .recordings
@@ -91,14 +161,15 @@ pub(super) fn named(path: &Path) -> Result<Trace, Failed> {
     let Some(file) = listed.filter(|_| !expected.exists()) else {
         return Err(Failed::usage(not_tested(path, &expected)));
     };
-    Ok(Trace {
-        file: file.clone(),
-        expected: file.with_extension(EXPECTED),
-        program: program_of(file, &Vec::from_iter(listing::programs_of(&found))),
-    })
+    let programs = Vec::from_iter(listing::programs_of(&found));
+    Ok(vec![Trace::new(
+        file.clone(),
+        file.with_extension(EXPECTED),
+        &programs,
+    )])
 }
 
-fn folder_of(file: &Path) -> &Path {
+pub(super) fn folder_of(file: &Path) -> &Path {
     file.parent()
         .filter(|folder| *folder != Path::new(""))
         .unwrap_or(Path::new("."))
@@ -115,12 +186,13 @@ fn project_of(trace: &Path) -> Result<PathBuf, Failed> {
     let mut folders = std::iter::successors(Some(folder_of(trace).to_owned()), above)
         .take(trace.components().count() + MAX_LEVELS);
     let has_program = |folder: &PathBuf| {
-        !project::sources(folder).is_empty()
-            && Found::below(folder).is_ok_and(|found| {
-                listing::programs_of(&found)
-                    .iter()
-                    .any(|program| folder_of(program) == folder)
-            })
+        folder.join(pasc_job::file::NAME).is_file()
+            || !project::sources(folder).is_empty()
+                && Found::below(folder).is_ok_and(|found| {
+                    listing::programs_of(&found)
+                        .iter()
+                        .any(|program| folder_of(program) == folder)
+                })
     };
     folders.find(has_program).ok_or_else(|| no_program(trace))
 }
@@ -128,16 +200,26 @@ fn project_of(trace: &Path) -> Result<PathBuf, Failed> {
 /// Expected outputs without a trace are a test too, which fails. They come first, because they explain why a renamed trace has none.
 fn in_project(found: &Found) -> Vec<Trace> {
     let programs = Vec::from_iter(listing::programs_of(found));
-    let traces = find(&found.recordings)
-        .into_iter()
-        .map(|(file, expected)| Trace {
-            program: program_of(&file, &programs),
-            file,
-            expected,
-        });
-    let mut traces = Vec::from_iter(traces);
-    for file in found
-        .recordings
+    let (jobs, mut traces) = jobs::read(&found.jobs);
+    let mut recordings = found.recordings.clone();
+    // Nothing is known of the files of a job that cannot be read.
+    recordings.retain(|file| {
+        !traces.iter().any(|broken| {
+            broken
+                .file
+                .parent()
+                .is_some_and(|folder| file.starts_with(folder))
+        })
+    });
+    recordings.retain(|file| !jobs.iter().any(|job| jobs::claims(job, file)));
+    traces.extend(jobs.iter().flat_map(jobs::tests));
+    for (file, mut expected) in find(&recordings) {
+        if jobs.iter().any(|job| jobs::claims(job, &expected)) {
+            expected = file.with_added_extension(EXPECTED);
+        }
+        traces.push(Trace::new(file, expected, &programs));
+    }
+    for file in recordings
         .iter()
         .filter(|file| name(file).ends_with(EXPECTED))
     {
@@ -152,21 +234,14 @@ fn in_project(found: &Found) -> Vec<Trace> {
                 "{}: no trace belongs to it; rename it after its trace{reason}, or delete it",
                 file.display()
             );
-            traces.insert(
-                0,
-                Trace {
-                    file: file.clone(),
-                    expected: file.clone(),
-                    program: Err(Failed::new(Code::Found, text)),
-                },
-            );
+            traces.insert(0, Trace::failing(file, Failed::new(Code::Found, text)));
         }
     }
     traces
 }
 
-/// The program in the nearest folder that has any. Among several, it is the one that the trace is named after.
-fn program_of(trace: &Path, programs: &[PathBuf]) -> Result<PathBuf, Failed> {
+/// The program in the nearest folder that has any. Among several, it is the one that the trace is named after, or the only one that can read it.
+fn program_of(trace: &Path, expected: &Path, programs: &[PathBuf]) -> Result<PathBuf, Failed> {
     let stem = |file: &Path| name(file).split('.').next().unwrap_or_default().to_owned();
     for folder in trace.ancestors().skip(1) {
         let near = Vec::from_iter(
@@ -181,6 +256,18 @@ fn program_of(trace: &Path, programs: &[PathBuf]) -> Result<PathBuf, Failed> {
             ([], _) => {}
             ([program], _) | (_, Some(program)) => return Ok((*program).clone()),
             (_, None) => {
+                let fits = |program: &&&PathBuf| {
+                    SavedTrace {
+                        program,
+                        trace,
+                        expected,
+                        job: None,
+                    }
+                    .fits()
+                };
+                if let [program] = Vec::from_iter(near.iter().filter(fits))[..] {
+                    return Ok((*program).clone());
+                }
                 let names =
                     Vec::from_iter(near.iter().map(|program| format!("`{}.`", stem(program))))
                         .join(" or ");
@@ -261,22 +348,4 @@ fn find(files: &[PathBuf]) -> Vec<(PathBuf, PathBuf)> {
     }
     traces.sort();
     traces
-}
-
-fn is_in_traces(file: &Path) -> bool {
-    file.parent()
-        .is_some_and(|folder| folder.ends_with("traces"))
-}
-
-fn expected_of(file: &Path) -> Option<PathBuf> {
-    let unpacked = if name(file).ends_with(".gz") {
-        &file.with_extension("")
-    } else {
-        file
-    };
-    let beside = unpacked.with_extension(EXPECTED);
-    match name(&unpacked.with_extension("")).strip_suffix("trace") {
-        Some(start) if !beside.exists() => Some(file.with_file_name(format!("{start}{EXPECTED}"))),
-        _ => (is_in_traces(file) || beside.exists()).then_some(beside),
-    }
 }

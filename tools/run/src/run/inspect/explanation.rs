@@ -2,10 +2,11 @@
 
 use super::MAX_LINES;
 use crate::process::{Process, ended};
-use crate::run::side::Side;
+use crate::run::input::PresentInput;
 use crate::{debug, message, state};
 use pasc_console::exit::Failed;
 use pasc_host::timers::Timers;
+use pasc_job::schedule::Schedule;
 use pasc_traces::literal::{error_text, literal, text};
 use pasc_traces::spelling::times;
 use pasc_traces::{Record, brief};
@@ -63,17 +64,17 @@ impl Explanation {
 
     pub(super) fn text<'p>(
         &self,
-        side: &Side,
+        schedule: &Schedule,
         machine: &mut (dyn Process<'p> + 'p),
     ) -> Result<String, Failed> {
-        let program = side.whose().program;
+        let program = schedule.whose().program;
         let mut out = format!(
             "{}: {}\ninput {}, at ",
-            side.place_without_time(),
-            side.input_text(),
-            side.counts.inputs
+            schedule.place_without_time(),
+            schedule.input_text(),
+            schedule.counts.inputs
         );
-        times::write_for_people(side.input.record.time.cast_signed(), &mut out);
+        times::write_for_people(schedule.input.record.time.cast_signed(), &mut out);
         out.push('\n');
         if let Outcome::Refused(refusal) = self.outcome {
             return Ok(out
@@ -82,7 +83,7 @@ impl Explanation {
                     refusal.code()
                 ));
         }
-        let start = self.add_handlers(program, side, &mut out);
+        let start = self.add_handlers(program, schedule, &mut out);
         section("lines that ran", self.lines(program, start), &mut out);
         section(
             "debug",
@@ -93,7 +94,7 @@ impl Explanation {
             Outcome::Done(_, outputs) => {
                 let after = machine
                     .state()
-                    .map_err(|failure| ended(&side.place(), &failure))?;
+                    .map_err(|failure| ended(&schedule.place(), &failure))?;
                 let changes = state::changes(program, [&self.before, &after]);
                 section_or_nothing(
                     "changed",
@@ -119,8 +120,8 @@ impl Explanation {
     }
 
     /// Names the handler that ran, and those before it. Returns where it starts in the source.
-    fn add_handlers(&self, program: &Program, side: &Side, out: &mut String) -> u32 {
-        let kind: Option<HandlerKind> = side.handler_kind();
+    fn add_handlers(&self, program: &Program, schedule: &Schedule, out: &mut String) -> u32 {
+        let kind: Option<HandlerKind> = schedule.handler_kind();
         let candidates = (0..)
             .zip(&program.handlers)
             .filter(|(_, handler)| Some(handler.kind) == kind);
@@ -155,7 +156,7 @@ impl Explanation {
             None if skipped.is_empty() => {
                 *out += &format!(
                     "no handler ran, because the program has no `on {}`\n",
-                    side.input_name()
+                    schedule.input_name()
                 )
             }
             None => *out += "no handler ran, because no guard holds\n",

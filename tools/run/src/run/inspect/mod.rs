@@ -6,11 +6,12 @@ mod explanation;
 mod path;
 mod watch;
 
-use super::side::Side;
-use crate::process::{Process, Subject};
+use super::input::PresentInput;
 use explanation::Explanation;
 use pasc_console::exit::Failed;
 use pasc_console::report::{count_grouped, say};
+use pasc_job::machine::{Process, Subject};
+use pasc_job::schedule::Schedule;
 use pasc_traces::Record;
 use pasc_vm::process::{Failure, Handled};
 use std::str::FromStr;
@@ -36,6 +37,8 @@ pub(crate) enum Selector {
     Line(Option<String>, u64),
     /// By its number in the run, from 1.
     Input(u64),
+    /// `on end`, and what follows from it.
+    End,
 }
 
 impl FromStr for Selector {
@@ -45,11 +48,12 @@ impl FromStr for Selector {
         let number = |digits: &str| {
             digits
                 .parse()
-                .map_err(|_| "expected LINE, FILE:LINE or input:NUMBER")
+                .map_err(|_| "expected LINE, FILE:LINE, input:NUMBER or `end`")
         };
         Ok(match text.rsplit_once(':') {
             Some(("input", digits)) => Selector::Input(number(digits)?),
             Some((file, digits)) => Selector::Line(Some(file.to_owned()), number(digits)?),
+            None if text == "end" => Selector::End,
             None => Selector::Line(None, number(text)?),
         })
     }
@@ -95,15 +99,15 @@ impl<'a> Inspector<'a> {
         }
     }
 
-    /// Runs the present input of a side.
+    /// Runs the present input.
     pub(super) fn run<'m>(
         &mut self,
-        side: &Side,
+        schedule: &Schedule,
         machine: &'m mut (dyn Process<'_> + '_),
         record: &Record,
     ) -> Result<Handled<'m>, Failure> {
         if let Question::Explain(selector) = self.question {
-            let is_selected = side.is_selected(selector);
+            let is_selected = schedule.is_selected(selector);
             self.is_done = !is_selected && self.found > 0;
             self.found += u64::from(is_selected);
             if is_selected && self.found <= MAX_EXPLAINED {
@@ -116,15 +120,15 @@ impl<'a> Inspector<'a> {
     /// The text about the input that has just run.
     pub(super) fn describe<'p>(
         &mut self,
-        side: &Side,
+        schedule: &Schedule,
         machine: &mut (dyn Process<'p> + 'p),
     ) -> Result<String, Failed> {
         match (&mut self.watch, self.explanation.take()) {
             (_, Some(explanation)) => {
                 let gap = if self.found > 1 { "\n" } else { "" };
-                Ok(gap.to_owned() + &explanation.text(side, machine)?)
+                Ok(gap.to_owned() + &explanation.text(schedule, machine)?)
             }
-            (Some((process, watch)), _) if *process == side.input.process => {
+            (Some((process, watch)), _) if *process == schedule.input.process => {
                 let changes = watch.changes(machine)?;
                 self.found += u64::from(!changes.is_empty());
                 let left_out = changes.len().saturating_sub(MAX_LINES);
@@ -132,7 +136,11 @@ impl<'a> Inspector<'a> {
                 let lines = lines.chain((left_out > 0).then(|| format!("… and {left_out} more")));
                 Ok(lines
                     .map(|line| {
-                        format!("{}: {line}, by {}\n", side.cause().place, side.input_text())
+                        format!(
+                            "{}: {line}, by {}\n",
+                            schedule.cause().place,
+                            schedule.input_text()
+                        )
                     })
                     .collect())
             }
@@ -140,14 +148,14 @@ impl<'a> Inspector<'a> {
         }
     }
 
-    pub(super) fn finish(&self, side: &Side) -> Result<(), Failed> {
+    pub(super) fn finish(&self, schedule: &Schedule) -> Result<(), Failed> {
         let inputs = count_grouped(self.found, "input");
         match self.question {
             Question::Explain(_) if self.found == 0 => {
                 return Err(Failed::usage(format!(
                     "`--explain` names no input; name the line on which a record starts. The run ended at {} after {}",
-                    side.parser.place(),
-                    count_grouped(side.counts.inputs, "input")
+                    schedule.feed.place(),
+                    count_grouped(schedule.counts.inputs, "input")
                 )));
             }
             Question::Explain(_) if self.found > MAX_EXPLAINED => say(format!(

@@ -1,5 +1,6 @@
 //! States and counts as they are written: JSON lines among the results, or a table for people.
 
+use crate::doubts::Tally;
 use pasc_console::report::count;
 use pasc_traces::{Whose, json, numbers};
 use pasc_vm::Value;
@@ -9,17 +10,17 @@ use serde_json::{Map, json};
 use std::fmt::Write;
 
 /// What a process has done so far.
-pub struct Counts<'a> {
-    pub whose: Whose<'a>,
-    pub inputs: Statistics,
+pub(super) struct Counts<'a> {
+    pub(super) whose: Whose<'a>,
+    pub(super) inputs: Statistics,
     /// How often each handler ran.
-    pub ran: &'a [u64],
-    pub commits: u64,
-    pub state_words: usize,
+    pub(super) ran: &'a [u64],
+    pub(super) commits: u64,
+    pub(super) state_words: usize,
 }
 
 /// The line with the whole state of a process; `several` says whether it names the process.
-pub fn state(whose: Whose, state: &Value, several: bool, style: json::Style) -> String {
+pub(super) fn state(whose: Whose, state: &Value, several: bool, style: json::Style) -> String {
     let program = whose.program;
     let mut line = start(whose, several);
     line.push_str("\"state\": ");
@@ -34,7 +35,7 @@ pub fn state(whose: Whose, state: &Value, several: bool, style: json::Style) -> 
 }
 
 /// The line with the variables that are not as before.
-pub fn changes(
+pub(super) fn changes(
     whose: Whose,
     input: u64,
     before: Option<&Value>,
@@ -78,7 +79,7 @@ fn start(whose: Whose, several: bool) -> String {
 }
 
 /// What each handler did and how large the states are, for people.
-pub fn table(processes: &[Counts], inputs: u64, seconds: f64) -> String {
+pub(super) fn table(processes: &[Counts], inputs: u64, seconds: f64) -> String {
     let rate = inputs as f64 / seconds.max(1e-9);
     let counted = count(inputs as usize, "input");
     let mut text = format!("{counted} in {seconds:.3} s, {rate:.0} per second");
@@ -93,7 +94,7 @@ pub fn table(processes: &[Counts], inputs: u64, seconds: f64) -> String {
 }
 
 /// The same as a line of JSON.
-pub fn object(processes: &[Counts], inputs: u64) -> String {
+pub(super) fn object(processes: &[Counts], inputs: u64, doubts: &Tally) -> String {
     let mut objects = Vec::new();
     for counts in processes {
         let mut by_title = Map::new();
@@ -108,7 +109,10 @@ pub fn object(processes: &[Counts], inputs: u64) -> String {
         }
         objects.push(object);
     }
-    let stats = json!({"stats": {"inputs": inputs, "processes": objects}});
+    let mut stats = json!({"stats": {"inputs": inputs, "processes": objects}});
+    for (cause, count) in doubts.counts() {
+        stats["stats"]["doubts"][cause.name()] = count.into();
+    }
     numbers::to_text(stats) + "\n"
 }
 

@@ -1,15 +1,13 @@
 //! The end of a run: the last checks, the last lines, failures, notes and counts.
 
-use super::{World, agreed};
-use crate::run::settings::StatsForm;
-use crate::run::side::Side;
-use crate::run::snapshot::Ending;
-use crate::run::{code_check, stats};
+use super::side::Side;
+use super::{Watcher, World, agreed, stats};
+use crate::code_check;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
 use pasc_console::report::{clear_progress, say};
 use pasc_host::guard::Damaged;
-use pasc_traces::Remarks;
+use pasc_traces::Parser;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -20,7 +18,7 @@ const SLOW_FLUSH: Duration = Duration::from_millis(10);
 static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
 
 /// Keeps a flipped bit from ending the command early with exit code 0.
-pub(crate) fn confirm_success(ended: Result<Code, Failed>) -> Result<Code, Failed> {
+pub fn confirm_success(ended: Result<Code, Failed>) -> Result<Code, Failed> {
     match ended {
         Ok(Code::Done)
         | Err(Failed {
@@ -30,9 +28,13 @@ pub(crate) fn confirm_success(ended: Result<Code, Failed>) -> Result<Code, Faile
     }
 }
 
-impl World<'_> {
-    /// Prints the final states, failures and counts. Returns the highest exit code.
-    pub(in crate::run) fn finish(mut self, ended: Result<(), Failed>, shows_counts: bool) -> Code {
+impl<'a> World<'a> {
+    /// Delivers the results, and prints the final states, failures and counts. Returns the highest exit code.
+    pub(super) fn finish(
+        mut self,
+        ended: Result<(), Failed>,
+        watcher: &mut dyn Watcher<'a>,
+    ) -> Code {
         clear_progress();
         let mut failures = Vec::from_iter(ended.err());
         let is_believed = if failures.is_empty() {
@@ -43,49 +45,31 @@ impl World<'_> {
         if is_believed && !failures.iter().any(|failed| self.is_real_damage(failed)) {
             failures.extend(self.print_totals().err());
         }
-        if is_believed && failures.is_empty() {
-            failures.extend(self.pass_on_states().err());
-        }
         failures.extend(self.flush_if_code_is_intact().err());
-        let has_stopped = self.sides[0]
+        watcher.finish(&mut self, is_believed && failures.is_empty(), &mut failures);
+        let has_stopped = self
+            .schedule()
             .members
             .iter()
             .any(|member| member.has_stopped);
-        if let Some(snapshot) = self.snapshot.take() {
-            if let Some(until) = self.sides[0]
-                .plan
-                .settings
-                .until
-                .filter(|until| self.sides[0].counts.inputs >= *until)
-            {
-                say(format!(
-                    "note: `--until {until}` has ended the run, so later inputs are not checked"
-                ));
-            }
-            let is_cut_off =
-                !is_believed || !failures.is_empty() || has_stopped && snapshot.may_accept();
-            match snapshot.finish(is_cut_off) {
-                Ok(Ending::Complete) if !has_stopped => self.code = Code::Done,
-                finished => failures.extend(finished.err()),
-            }
-        }
-        // If a file or pipe cut the run short, a flip that it never reached is not the user's mistake.
-        if !self.is_closed() && failures.iter().all(|failed| failed.code != Code::Io) {
-            failures.extend(
-                self.sides[0]
-                    .flips
-                    .unused(self.sides[0].counts.inputs)
-                    .err(),
-            );
-        }
         if failures.is_empty() && !has_stopped && self.has_ended() {
-            failures.extend(self.close().err());
+            failures.extend(self.deliver().and_then(|()| self.close()).err());
         } else if (!is_believed || !self.has_reason_to_fail())
             && !failures
                 .iter()
                 .any(|failed| matches!(failed.code, Code::Trap | Code::Io))
         {
             failures.push(Damaged("the end of the run").into());
+        }
+        if failures.is_empty() {
+            failures.extend(self.confirm_results().err());
+        }
+        for failed in &mut failures {
+            failed.text = self
+                .schedule()
+                .plan
+                .policy
+                .respell(std::mem::take(&mut failed.text));
         }
         // Each write to a full disk fails in the same way.
         failures.dedup();
@@ -98,22 +82,31 @@ impl World<'_> {
             code = Code::Trap;
         }
         HAS_SUCCEEDED.store(failures.is_empty() && self.has_ended(), Ordering::SeqCst);
-        if !self.is_closed() && self.inspector.is_none() && (shows_counts || code != Code::Done) {
-            self.show_notes(shows_counts);
+        if !self.is_closed() {
+            self.sides[0].tally.notes().for_each(say);
+        }
+        let is_quiet = self.is_closed() || self.role.is_question;
+        if !is_quiet && (self.role.shows_counts || code != Code::Done) {
+            self.show_notes(code);
+        }
+        self.report_results();
+        if !is_quiet && self.role.shows_counts {
+            say(self.summary() + &watcher.summary());
         }
         code
     }
 
     fn has_ended(&self) -> bool {
-        self.sides.iter().all(Side::has_ended) || self.is_closed() || self.is_answered()
+        self.sides.iter().all(|side| side.schedule.has_ended())
+            || self.is_closed()
+            || self.is_answered()
     }
 
     /// A flipped bit can make up a failure, with any exit code. Options for testing can end a run without the sides.
     fn has_reason_to_fail(&self) -> bool {
-        let is_tested = self.sides[0].plan.withholds_outputs()
-            || !self.comparisons.is_empty()
-            || !self.sides[0].plan.settings.flips.is_empty();
-        self.sides.iter().all(|side| side.has_failed) || interrupt::is_requested() || is_tested
+        self.sides.iter().all(|side| side.schedule.has_failed)
+            || interrupt::is_requested()
+            || self.role.can_fail
     }
 
     fn print_totals(&mut self) -> Result<(), Failed> {
@@ -121,29 +114,14 @@ impl World<'_> {
             side.print_totals(&mut self.machines)
         })?;
         let side = &self.sides[0];
-        if side.plan.settings.stats == Some(StatsForm::Text) && !self.is_closed() {
+        if side.schedule.plan.reports.stats_table && !self.is_closed() {
             say(stats::table(
                 &side.counts_of(&mut self.machines),
-                side.counts.inputs,
+                side.schedule.counts.inputs,
                 self.since.elapsed().as_secs_f64(),
             ));
         }
         self.pass_on()
-    }
-
-    fn pass_on_states(&mut self) -> Result<(), Failed> {
-        let Some(snapshot) = self
-            .snapshot
-            .as_mut()
-            .filter(|snapshot| snapshot.is_exact())
-        else {
-            return Ok(());
-        };
-        snapshot.states(|format| {
-            agreed(&mut self.sides, "the state", |side| {
-                side.state_lines(&mut self.machines, format)
-            })
-        })
     }
 
     fn flush_if_code_is_intact(&mut self) -> Result<(), Failed> {
@@ -158,41 +136,48 @@ impl World<'_> {
 
     /// Prints the closing line of `--checksums`.
     fn close(&mut self) -> Result<(), Failed> {
-        self.sides.iter_mut().for_each(Side::print_closing_line);
+        for side in &mut self.sides {
+            side.stdout.close(side.code());
+        }
         self.pass_on()?;
         self.flush()
     }
 
-    fn show_notes(&self, shows_counts: bool) {
+    fn show_notes(&self, code: Code) {
         let side = &self.sides[0];
-        let remarks = side.parser.remarks();
-        remarks.lines.iter().for_each(say);
-        let advice = side.parser.advice().filter(|_| side.counts.malformed > 0);
-        let notes = side.timeline.notes().chain(side.printer.note());
-        notes
-            .chain(advice.map(|advice| format!("note: {advice}")))
-            .for_each(say);
-        if shows_counts {
-            self.tally
-                .notes()
-                .for_each(|note| say(format!("note: {note}")));
-            say(self.summary(&remarks));
+        let schedule = &side.schedule;
+        let mut notes = schedule.feed.remarks().lines;
+        notes.extend(schedule.notes());
+        let channels = side.results.iter().chain([&side.stdout]);
+        notes.extend(channels.filter_map(|channel| channel.printer.note()));
+        if code == Code::Done && side.stdout.printer.lacks_header() && side.results.is_empty() {
+            notes.push("note: nothing was sent, so the CSV has no header; with `--only MESSAGE`, it always has one".to_owned());
+        }
+        if schedule.counts.malformed > 0
+            && let Some(advice) = schedule.feed.parser().and_then(Parser::advice)
+        {
+            notes.push(format!("note: {advice}"));
+        }
+        for note in notes {
+            say(schedule.plan.policy.respell(note));
         }
     }
 
     /// The line of counts on stderr.
-    fn summary(&self, remarks: &Remarks) -> String {
-        let side = &self.sides[0];
+    fn summary(&self) -> String {
+        let schedule = self.schedule();
+        let remarks = schedule.feed.remarks();
         let sum = |of: fn(&pasc_vm::process::Statistics) -> u64| {
-            side.members
+            schedule
+                .members
                 .iter()
                 .map(|member| of(&member.did))
                 .sum::<u64>()
         };
         let rare = [
-            ("malformed", side.counts.malformed),
-            ("lost", side.counts.lost),
-            ("late", side.timeline.late),
+            ("malformed", schedule.counts.malformed),
+            ("lost", schedule.counts.lost),
+            ("late", schedule.timeline.late),
             ("defaulted", remarks.defaults),
         ];
         let rare = String::from_iter(
@@ -200,12 +185,8 @@ impl World<'_> {
                 .filter(|(_, count)| *count > 0)
                 .map(|(name, count)| format!(", {name} {count}")),
         );
-        let compared = match self.comparisons.is_empty() {
-            true => String::new(),
-            false => format!(", compared {}", self.tally.compared()),
-        };
         format!(
-            "handled {}, sent {}, unhandled {}, refused {}, failed {}{rare}{compared}",
+            "handled {}, sent {}, unhandled {}, refused {}, failed {}{rare}",
             sum(|did| did.handled),
             sum(|did| did.sent),
             sum(|did| did.unhandled) + remarks.unhandled,

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::rc::Rc;
 
 /// Stdout, which the files flush too.
-pub type Shared = Rc<RefCell<Standard>>;
+pub(super) type Shared = Rc<RefCell<Standard>>;
 
 struct Prompt {
     file: SystemFile,
@@ -20,7 +20,7 @@ struct Prompt {
 }
 
 /// Opens a file, or stdin for `-`.
-pub fn open(path: &Path, out: &Shared) -> io::Result<Box<dyn Source>> {
+pub(super) fn open(path: &Path, out: &Shared) -> io::Result<Box<dyn Source>> {
     // Opening a named pipe blocks too.
     flush(out)?;
     let file = if path.as_os_str() == "-" {

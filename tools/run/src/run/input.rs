@@ -1,9 +1,11 @@
-//! Names the present input of a side: where it comes from, and what it says.
+//! Names the present input of a run: where it comes from, and what it says.
 
-use super::Side;
 use crate::run::inspect::Selector;
 use crate::{message, state};
-use pasc_snapshots::expected::{Cause, Kind};
+use pasc_console::exit::Failed;
+use pasc_job::machine::{Machines, ended};
+use pasc_job::schedule::Schedule;
+use pasc_snapshots::expected::{Cause, Format, Kind};
 use pasc_traces::json::{self, Style};
 use pasc_traces::literal::{literal, text};
 use pasc_traces::{brief, shown};
@@ -20,6 +22,7 @@ const MAX_BODY_BYTES: usize = 1000;
 
 enum Content<'f> {
     Start,
+    End,
     /// With its encoded key.
     Timer(TimerId, &'f [u8]),
     Message(Frame<'f>, TypeId),
@@ -27,29 +30,47 @@ enum Content<'f> {
     Unknown,
 }
 
-impl Side<'_> {
-    fn content(&self) -> Content<'_> {
-        let program = self.whose().program;
-        let bytes = &self.input.record.frame;
-        let message = || {
-            let frame = Frame::parse(bytes).ok()?;
-            Some(Content::Message(
-                frame,
-                program.message_record(program.find_fingerprint(frame.fingerprint)?)?,
-            ))
-        };
-        match Order::parse(bytes) {
-            _ if *bytes == start_input() => Content::Start,
-            Ok((order, key)) if (order.timer.0 as usize) < program.timers.len() => {
-                Content::Timer(order.timer, key)
-            }
-            _ => message().unwrap_or(Content::Unknown),
+fn content<'s>(schedule: &'s Schedule) -> Content<'s> {
+    let program = schedule.whose().program;
+    let bytes = &schedule.input.record.frame;
+    let message = || {
+        let frame = Frame::parse(bytes).ok()?;
+        Some(Content::Message(
+            frame,
+            program.message_record(program.find_fingerprint(frame.fingerprint)?)?,
+        ))
+    };
+    match Order::parse(bytes) {
+        _ if *bytes == start_input() => Content::Start,
+        _ if pasc_vm::end::is_end(program, bytes) => Content::End,
+        Ok((order, key)) if (order.timer.0 as usize) < program.timers.len() => {
+            Content::Timer(order.timer, key)
         }
+        _ => message().unwrap_or(Content::Unknown),
     }
+}
 
+pub(super) trait PresentInput {
     /// The handlers that could take the input.
-    pub(in crate::run) fn handler_kind(&self) -> Option<HandlerKind> {
-        match self.content() {
+    fn handler_kind(&self) -> Option<HandlerKind>;
+    /// The type of the message, or the timer with its key.
+    fn input_name(&self) -> String;
+    /// The input as a test would write it.
+    fn input_text(&self) -> String;
+    /// The line of the input in a snapshot. It has no number, which an earlier input would change.
+    fn input_line(&self) -> (Kind, String);
+    /// Like [`Schedule::place`], for a text that gives the time itself.
+    fn place_without_time(&self) -> String;
+    /// Where several records share a line, only the number of an input tells them apart.
+    fn cause(&self) -> Cause;
+    /// A line selects its record, the timers that fire before it, and whatever follows from them.
+    fn is_selected(&self, selector: &Selector) -> bool;
+}
+
+impl PresentInput for Schedule<'_> {
+    fn handler_kind(&self) -> Option<HandlerKind> {
+        match content(self) {
+            Content::End => self.whose().program.end_message().map(HandlerKind::Message),
             Content::Start => Some(HandlerKind::Start),
             Content::Timer(timer, _) => Some(HandlerKind::Timer(timer)),
             Content::Message(frame, _) => self
@@ -61,10 +82,10 @@ impl Side<'_> {
         }
     }
 
-    /// The type of the message, or the timer with its key.
-    pub(in crate::run) fn input_name(&self) -> String {
+    fn input_name(&self) -> String {
         let program = self.whose().program;
-        match self.content() {
+        match content(self) {
+            Content::End => "end".to_owned(),
             Content::Start => "start".to_owned(),
             Content::Timer(timer, key) => {
                 let timer = &program.timers[timer.0 as usize];
@@ -79,11 +100,10 @@ impl Side<'_> {
         }
     }
 
-    /// The input as a test would write it.
-    pub(in crate::run) fn input_text(&self) -> String {
+    fn input_text(&self) -> String {
         let program = self.whose().program;
         match (
-            self.content(),
+            content(self),
             message::decode(program, &self.input.record.frame),
         ) {
             (Content::Message(frame, _), Some((ty, value))) => {
@@ -97,8 +117,7 @@ impl Side<'_> {
         }
     }
 
-    /// The line of the input in a snapshot. It has no number, which an earlier input would change.
-    pub(in crate::run) fn input_line(&self) -> (Kind, String) {
+    fn input_line(&self) -> (Kind, String) {
         let whose = self.whose();
         let types = &whose.program.types;
         let kind = if self.input.is_record {
@@ -127,7 +146,8 @@ impl Side<'_> {
         if self.members.len() > 1 {
             add_text("to", whose.own, &mut line);
         }
-        match self.content() {
+        match content(self) {
+            Content::End => line += "\"end\": true, ",
             Content::Start => line += "\"start\": true, ",
             Content::Timer(timer, key) => {
                 let timer = &whose.program.timers[timer.0 as usize];
@@ -152,9 +172,11 @@ impl Side<'_> {
         (kind, line + "}}")
     }
 
-    /// Like [`Side::place`], for a text that gives the time itself.
-    pub(in crate::run) fn place_without_time(&self) -> String {
-        let mut place = self.parser.place();
+    fn place_without_time(&self) -> String {
+        if self.is_ending() {
+            return self.place();
+        }
+        let mut place = self.feed.place();
         if self.input.fired_until.is_some() {
             place += &format!(": {} it", self.preposition());
         }
@@ -164,10 +186,15 @@ impl Side<'_> {
         place
     }
 
-    /// Where several records share a line, only the number of an input tells them apart.
-    pub(in crate::run) fn cause(&self) -> Cause {
-        let (file, line) = self.parser.position();
+    fn cause(&self) -> Cause {
+        let (file, line) = self.feed.position();
         let number = self.counts.inputs;
+        if self.is_ending() {
+            return Cause {
+                place: self.place(),
+                selector: "end".to_owned(),
+            };
+        }
         if self.shares_line {
             return Cause {
                 place: format!("{} (input {number})", self.place()),
@@ -176,7 +203,7 @@ impl Side<'_> {
         }
         Cause {
             place: self.place(),
-            selector: if self.plan.job.files.len() > 1 {
+            selector: if self.plan.reading.files().nth(1).is_some() {
                 format!("{file}:{line}")
             } else {
                 line.to_string()
@@ -184,17 +211,37 @@ impl Side<'_> {
         }
     }
 
-    /// A line selects its record, the timers that fire before it, and whatever follows from them.
-    pub(in crate::run) fn is_selected(&self, selector: &Selector) -> bool {
-        let (file, line) = self.parser.position();
+    fn is_selected(&self, selector: &Selector) -> bool {
+        let (file, line) = self.feed.position();
         match selector {
             Selector::Input(number) => self.counts.inputs == *number,
+            Selector::End => self.is_ending(),
+            Selector::Line(..) if self.is_ending() => false,
             Selector::Line(None, wanted) => {
-                line == *wanted && file == shown(&self.plan.job.files[0], "stdin")
+                line == *wanted && file == shown(&self.plan.reading.sources[0].files[0], "stdin")
             }
             Selector::Line(Some(name), wanted) => {
-                line == *wanted && Path::new(file).ends_with(name.trim_start_matches("./"))
+                line == *wanted && Path::new(&file).ends_with(name.trim_start_matches("./"))
             }
         }
     }
+}
+
+/// The lines of the final states in a snapshot.
+pub(super) fn state_lines(
+    schedule: &Schedule,
+    machines: &mut Machines,
+    format: Format,
+) -> Result<String, Failed> {
+    let names_process = schedule.members.len() > 1;
+    let mut lines = String::new();
+    for (member, machine) in schedule.members.iter().zip(machines) {
+        if !member.has_stopped {
+            let values = machine
+                .state()
+                .map_err(|failure| ended(member.whose.own, &failure))?;
+            lines += &state::snapshot_lines(member.whose, &values, names_process, format);
+        }
+    }
+    Ok(lines)
 }

@@ -1,19 +1,23 @@
-//! Decides which input comes next: a start, a message between processes, a timer, or a record of a file.
+//! Decides which input comes next: a start, a message between processes, a timer, a record of a file, or the end.
 //!
 //! Messages are delivered in the order in which they were sent, before anything else. With one process whose timers the trace fires, records
 //! are handed over exactly as they are, damage included. Otherwise the run numbers the inputs of each process itself.
 
-use super::{Action, Input, Side};
-use crate::process::{MAX_CONSEQUENCES, TimersBy};
+use super::{Action, Input, Schedule, clock};
+use crate::machine::MAX_CONSEQUENCES;
+use crate::options::schedule::TimersBy;
 use pasc_console::exit::{Code, Failed};
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_host::trace::start_before;
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{MAX_TIME, Problem, Record, Step, jsonl};
-use std::fmt;
+use pasc_vm::end;
 
 /// A service can continue a long job in messages to `self`, so it gets a higher limit than [`MAX_CONSEQUENCES`].
 const MAX_SERVICE_CONSEQUENCES: u64 = 1_000_000;
+/// A report can send a message to `self` for each key, and each of those can lead to a few more.
+const CONSEQUENCES_PER_REPORTED: u64 = 8;
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Phase {
@@ -26,15 +30,23 @@ pub(super) enum Phase {
     After(u64),
     /// The same after the last record.
     Last(u64),
+    /// The processes from this one on run `on end`.
+    Ending(usize),
     Ended,
 }
 
-impl Side<'_> {
-    pub(in crate::run) fn next_action(&mut self) -> Result<Action, Failed> {
+impl Schedule<'_> {
+    pub(crate) fn next_action(&mut self) -> Result<Action, Failed> {
         if self.is_waiting {
             return Err(Damaged("the order of the inputs").into());
         }
-        while !self.has_ended() {
+        loop {
+            if let Some(doubt) = self.feed.doubts.pop_front() {
+                return Ok(Action::Doubt(doubt));
+            }
+            if self.has_ended() {
+                return Ok(Action::End);
+            }
             if !matches!(self.phase, Phase::Starting(_))
                 && let Some((process, frame)) = self.queue.pop_front()
             {
@@ -42,7 +54,14 @@ impl Side<'_> {
             }
             let phase = self.phase;
             match phase {
-                Phase::Reading => match self.parser.step() {
+                Phase::Reading => match self.feed.step() {
+                    Ok(Step::Record(process, record)) if self.is_end(process, &record) => {
+                        let text = format!(
+                            "{}: a file cannot send the end of the input",
+                            self.feed.place()
+                        );
+                        return Ok(self.skip_or_stop(Problem::Malformed(text)));
+                    }
                     Ok(Step::Record(process, record)) => self.hold(Some((process, record)))?,
                     Ok(Step::End) => self.hold(None)?,
                     Ok(Step::Skipped) => return Ok(Action::Nothing),
@@ -63,23 +82,49 @@ impl Side<'_> {
                 }
                 Phase::Before(time) => return self.release(time),
                 Phase::After(_) => self.phase = Phase::Reading,
-                Phase::Last(_) | Phase::Ended => self.end(),
+                Phase::Last(until) => {
+                    self.timeline.now = self.timeline.now.max(until);
+                    self.phase = Phase::Ending(0);
+                }
+                Phase::Ending(process) if let Some(member) = self.members.get(process) => {
+                    self.phase = Phase::Ending(process + 1);
+                    self.counts.consequences = 0;
+                    if let Some(frame) = end::frame(member.whose.program, member.whose.own) {
+                        return self.propose(
+                            process,
+                            Record::new(0, self.timeline.now, frame),
+                            None,
+                        );
+                    }
+                }
+                Phase::Ending(_) | Phase::Ended => self.end(),
             }
         }
-        Ok(Action::End)
     }
 
-    pub(in crate::run) fn has_ended(&self) -> bool {
+    #[inline]
+    fn is_end(&self, process: usize, record: &Record) -> bool {
+        let member = &self.members[process];
+        member.has_end
+            && !self.feed.source().options.is_foreign()
+            && end::is_end(member.whose.program, &record.frame)
+    }
+
+    /// Whether every input has run, and every doubt has been raised.
+    pub(crate) fn is_complete(&self) -> bool {
+        self.phase == Phase::Ended && self.feed.doubts.is_empty()
+    }
+
+    pub fn has_ended(&self) -> bool {
         self.phase == Phase::Ended
             || self
                 .plan
-                .settings
                 .until
                 .is_some_and(|until| self.counts.inputs >= until)
     }
 
     /// How the present moment relates to the last record that was read.
-    pub(in crate::run) fn preposition(&self) -> &'static str {
+    pub fn preposition(&self) -> &'static str {
         match self.phase {
             Phase::Before(_) | Phase::Starting(_) => "before",
             _ => "after",
@@ -87,8 +132,12 @@ impl Side<'_> {
     }
 
     /// Where the last input comes from.
-    pub(in crate::run) fn place(&self) -> String {
-        let mut place = self.parser.place();
+    pub fn place(&self) -> String {
+        let mut place = if self.is_ending() {
+            "the end of the input".to_owned()
+        } else {
+            self.feed.place()
+        };
         if self.input.fired_until.is_some() {
             place += &format!(": {} it, at ", self.preposition());
             pasc_traces::spelling::times::write_for_people(
@@ -104,9 +153,9 @@ impl Side<'_> {
 
     fn skip_or_stop(&mut self, problem: Problem) -> Action {
         match problem {
-            Problem::Malformed(text) if self.plan.settings.skips_malformed => {
+            Problem::Malformed(text) if self.plan.policy.allows(Cause::Malformed) => {
                 self.counts.malformed += 1;
-                Action::Warn(text)
+                Action::Doubt(Doubt::new(Cause::Malformed, text))
             }
             problem => {
                 self.has_failed = true;
@@ -120,15 +169,11 @@ impl Side<'_> {
     fn hold(&mut self, next: Option<(usize, Record)>) -> Result<(), Failed> {
         self.counts.consequences = 0;
         if next.is_some() {
-            let (_, line) = self.parser.position();
+            let line = self.feed.last.line;
             self.shares_line = std::mem::replace(&mut self.last_line, line) == line;
         }
         self.held = next;
-        if self
-            .held
-            .as_ref()
-            .is_some_and(|(_, record)| !self.parser.is_intact(record))
-        {
+        if self.holds_damage() {
             // Its time may be anything, so no time passes.
             self.phase = Phase::Before(0);
         } else if std::mem::replace(&mut self.has_started, true) {
@@ -137,6 +182,10 @@ impl Side<'_> {
             self.phase = Phase::Starting(0);
         }
         Ok(())
+    }
+
+    fn holds_damage(&self) -> bool {
+        self.held.is_some() && !self.feed.last.is_intact
     }
 
     fn start_of(&self, process: usize) -> Option<Record> {
@@ -156,9 +205,9 @@ impl Side<'_> {
 
     /// Gives the held record its time, or lets the last time pass.
     fn admit(&mut self) -> Result<(), Failed> {
-        let job = &self.plan.job;
-        let Some((process, record)) = &mut self.held else {
-            if job.reading.is_foreign() && self.counts.records == 0 && self.counts.malformed > 0 {
+        let plan = self.plan;
+        let Some((_, record)) = &mut self.held else {
+            if plan.reading.is_foreign() && self.counts.records == 0 && self.counts.malformed > 0 {
                 return Err(Failed::io(
                     "no record could be read; the first warning above says why",
                 ));
@@ -166,25 +215,38 @@ impl Side<'_> {
             self.phase = Phase::Last(
                 self.timeline
                     .now
-                    .saturating_add(job.advance_us)
+                    .saturating_add(plan.advance_us)
                     .min(MAX_TIME),
             );
             return Ok(());
         };
-        let place = fmt::from_fn(|f| f.write_str(&self.parser.place()));
-        let time = self.timeline.time_of(
-            record.time,
-            self.parser.has_date(*process),
-            job.is_service,
-            &place,
-        );
+        let late = self.timeline.late;
+        let time = self
+            .timeline
+            .time_of(record.time, &self.feed, plan.is_service);
         if time != record.time {
             record.time = time;
             record.crc = record.matching_crc();
         }
-        self.timeline.has_timer_lines |= Timers::is_order(&record.frame);
+        self.has_timer_lines |= Timers::is_order(&record.frame);
         self.phase = Phase::Before(time);
+        if self.timeline.late > late && self.is_late_doubtful.is_none() {
+            self.judge_lateness();
+        }
         Ok(())
+    }
+
+    /// If the run goes on, one doubt at its end sums up all late records.
+    #[cold]
+    fn judge_lateness(&mut self) {
+        if self.feed.source().options.is_foreign() {
+            let mut programs = self.members.iter().map(|member| member.whose.program);
+            let is_doubtful = programs.any(clock::depends_on_time);
+            self.is_late_doubtful = Some(is_doubtful);
+            if is_doubtful && self.plan.policy.fails_on(Cause::Late) {
+                self.doubt(Cause::Late, self.timeline.first_late());
+            }
+        }
     }
 
     fn release(&mut self, time: u64) -> Result<Action, Failed> {
@@ -198,16 +260,6 @@ impl Side<'_> {
         action
     }
 
-    fn end(&mut self) {
-        // A trace that fires timers itself may fire them a little late, so only those that it never fires count.
-        self.timeline.left_out.has_due_timers &= !self.timeline.has_timer_lines;
-        self.note_due_timers();
-        if self.plan.job.is_service && self.plan.job.advance_us == 0 {
-            self.timeline.pending_timers = self.waiting_timers() as u64;
-        }
-        self.phase = Phase::Ended;
-    }
-
     #[inline]
     fn propose(
         &mut self,
@@ -215,16 +267,14 @@ impl Side<'_> {
         mut record: Record,
         fired_until: Option<u64>,
     ) -> Result<Action, Failed> {
-        let job = &self.plan.job;
+        let plan = self.plan;
         self.counts.inputs += 1;
         self.counts.consequences += 1;
-        if self.members.len() > 1
-            || job.files.len() > 1
-            || job.is_service
-            || self.plan.settings.timers == TimersBy::Auto
-        {
+        if self.renumbers {
             self.members[process].ordinal += 1;
             record = record.renumbered(self.members[process].ordinal);
+        } else if self.is_ending() {
+            record = record.renumbered(self.members[process].committed.saturating_add(1));
         }
         self.input = Input {
             process,
@@ -232,20 +282,19 @@ impl Side<'_> {
             fired_until,
             is_record: false,
         };
-        let limit = if job.is_service {
-            MAX_SERVICE_CONSEQUENCES
+        let most = MAX_SERVICE_CONSEQUENCES + CONSEQUENCES_PER_REPORTED * self.reported;
+        let limit = if plan.is_service || self.is_ending() {
+            most
         } else {
             MAX_CONSEQUENCES
         };
-        if self.counts.consequences > limit || self.queue.len() as u64 > MAX_SERVICE_CONSEQUENCES {
+        if self.counts.consequences > limit || self.queue.len() as u64 > most {
             return Err(self.endless(limit));
         }
         if self.members[process].has_stopped {
             self.counts.lost += 1;
             return Ok(Action::Nothing);
         }
-        self.flips
-            .damage_input(self.counts.inputs, &mut self.input.record);
         self.is_waiting = true;
         Ok(Action::Run {
             process,
@@ -255,10 +304,10 @@ impl Side<'_> {
 
     #[cold]
     fn endless(&self, limit: u64) -> Failed {
-        let place = if self.input.fired_until.is_some() {
+        let place = if self.input.fired_until.is_some() || self.is_ending() {
             self.place()
         } else {
-            self.parser.place()
+            self.feed.place()
         };
         Failed::new(
             Code::Undecided,
@@ -270,8 +319,8 @@ impl Side<'_> {
 
     /// Takes the earliest timer that is due by a time, if the run fires timers in this phase.
     fn fire(&mut self, until: u64) -> Option<(usize, Record)> {
-        let is_service = self.plan.job.is_service;
-        if self.plan.settings.timers == TimersBy::Trace
+        let is_service = self.plan.is_service;
+        if self.plan.timers == TimersBy::Trace
             || !is_service && !matches!(self.phase, Phase::Before(_))
         {
             return None;
@@ -288,11 +337,10 @@ impl Side<'_> {
                 .due(until)
                 .map(|(deadline, order)| (deadline, process, order))
         });
-        let (deadline, process, order) = due.min().filter(|_| {
-            self.held
-                .iter()
-                .all(|(_, record)| self.parser.is_intact(record))
-        })?;
+        let (deadline, process, order) = due.min()?;
+        if self.holds_damage() {
+            return None;
+        }
         let order = order.to_vec();
         // In a service, only the timers that were set at the present instant can form an endless loop. The others fire first.
         let older = older
@@ -307,16 +355,16 @@ impl Side<'_> {
         Some((process, Record::new(0, self.timeline.now, order)))
     }
 
-    fn note_due_timers(&mut self) {
-        if self.plan.settings.timers == TimersBy::Trace && !self.plan.job.is_service {
-            self.timeline.left_out.has_due_timers |= self
+    pub(super) fn note_due_timers(&mut self) {
+        if self.plan.timers == TimersBy::Trace && !self.plan.is_service {
+            self.left_out.has_due_timers |= self
                 .members
                 .iter()
                 .any(|member| member.timers.due(self.timeline.now).is_some());
         }
     }
 
-    fn waiting_timers(&self) -> usize {
+    pub(super) fn waiting_timers(&self) -> usize {
         self.members
             .iter()
             .map(|member| member.timers.count())

@@ -1,0 +1,114 @@
+//! Reads the inputs with two [`Feed`]s, for the commands that pass records on without running them.
+
+use super::{Feed, Reading};
+use crate::doubts::Tally;
+use pasc_console::exit::Failed;
+use pasc_console::report::say;
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::{Form, Parser, Problem, Record, Step, Unusable, Whose, intake, jsonl};
+use std::rc::Rc;
+
+/// Gives only what both feeds have found. Doubts are warnings here.
+pub struct Records<'a> {
+    feeds: [Feed<'a>; 2],
+    /// The next ordinal of each feed, if the records need new ones.
+    ordinals: [Option<u64>; 2],
+    tally: Tally,
+}
+
+impl<'a> Records<'a> {
+    pub fn open(reading: &'a Reading, whose: Whose<'a>) -> Result<Records<'a>, Unusable> {
+        let open = intake::shared(Rc::new(intake::open));
+        let feed = || Feed::open(reading, vec![whose], open.clone());
+        let first = jsonl::first_ordinal(whose.program);
+        Ok(Records {
+            feeds: [feed()?, feed()?],
+            ordinals: [reading.is_rearranged().then_some(first); 2],
+            tally: Tally::default(),
+        })
+    }
+
+    pub fn feed(&self) -> &Feed<'a> {
+        &self.feeds[0]
+    }
+
+    pub fn form(&self) -> Form {
+        self.feed().parser().map_or(Form::Jsonl, Parser::form)
+    }
+
+    /// The next record; `None` at the end.
+    pub fn read(&mut self) -> Result<Option<Record>, Problem> {
+        loop {
+            let step = match [0, 1].map(|side| self.step(side)) {
+                [first, second] if first == second => first,
+                [Err(Problem::Broken(why)), _] | [_, Err(Problem::Broken(why))]
+                    if why.is_out_of_memory() =>
+                {
+                    Err(Problem::Broken(why))
+                }
+                _ => Err(Problem::Corrupted(format!(
+                    "{}: the trace was not read as it is in the file: a bit flipped in memory, or the file changed meanwhile; run it again",
+                    self.feed().place()
+                ))),
+            };
+            self.feeds[1].doubts.clear();
+            while let Some(doubt) = self.feeds[0].doubts.pop_front() {
+                self.warn(&doubt);
+            }
+            match step? {
+                Step::Record(_, record) => return Ok(Some(record)),
+                Step::Skipped => {}
+                Step::End => {
+                    self.tally.notes().for_each(say);
+                    return Ok(None);
+                }
+            }
+        }
+    }
+
+    /// Like [`Records::read`], for a command that has the option `--skip-malformed`.
+    pub fn read_or_skip(&mut self, skips_malformed: bool) -> Result<Option<Record>, Failed> {
+        loop {
+            match self.read() {
+                Err(Problem::Malformed(text)) if skips_malformed => {
+                    self.warn(&Doubt::new(Cause::Malformed, text));
+                }
+                read => return read.map_err(|problem| skippable(problem, self.feed().parser())),
+            }
+        }
+    }
+
+    fn step(&mut self, side: usize) -> Result<Step, Problem> {
+        match (self.feeds[side].step()?, &mut self.ordinals[side]) {
+            (Step::Record(process, record), Some(next)) => {
+                *next += 1;
+                Ok(Step::Record(process, record.renumbered(*next - 1)))
+            }
+            (step, _) => Ok(step),
+        }
+    }
+
+    fn warn(&mut self, doubt: &Doubt) {
+        if self.tally.add(doubt.cause) {
+            say(format!("warning: {}", doubt.text));
+        }
+    }
+}
+
+/// The failure of a command that has the option `--skip-malformed`.
+pub fn skippable(problem: Problem, parser: Option<&Parser>) -> Failed {
+    let can_go_on = matches!(problem, Problem::Malformed(_));
+    let mut failed = Failed::from(problem);
+    if can_go_on {
+        failed.text += "; `--skip-malformed` goes on after it";
+        failed.text.extend(
+            parser
+                .and_then(Parser::advice)
+                .map(|advice| format!("\n   = {advice}")),
+        );
+    }
+    if parser.is_some_and(|parser| parser.is_unpacking() && parser.records() > 0) {
+        failed.text += "\n   = the checksum at the end of the gzip archive has not confirmed the earlier records, so all results so far are doubtful";
+    }
+    failed
+}

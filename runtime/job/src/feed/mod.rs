@@ -1,0 +1,343 @@
+//! The records of all inputs of a run, in the order in which they run.
+//!
+//! Inputs run in *stages*. A stage is one input, or consecutive inputs with an order, which are merged by time. Each step reads at most one
+//! record and opens at most one file, so that two feeds can take turns on the same bytes.
+
+mod checked;
+mod rows;
+
+pub use checked::{Records, skippable};
+
+use crate::options::files::Order;
+use pasc_traces::doubt::Doubt;
+use pasc_traces::foreign::Options;
+use pasc_traces::intake::Opener;
+use pasc_traces::{Files, Form, Parser, Problem, Record, Remarks, Step, Unusable, Whose, shown};
+use rows::Rows;
+use std::collections::VecDeque;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+/// What a run reads.
+#[derive(Clone)]
+pub struct Reading {
+    /// One for each input; at least one.
+    pub sources: Vec<Source>,
+    /// `@file` is relative to this folder.
+    pub folder: PathBuf,
+}
+
+#[derive(Clone)]
+pub struct Source {
+    pub files: Vec<PathBuf>,
+    pub options: Options,
+    pub order: Option<Order>,
+}
+
+impl Reading {
+    pub fn of_trace(trace: &Path) -> Reading {
+        Reading {
+            sources: vec![Source {
+                files: vec![trace.to_owned()],
+                options: Options::default(),
+                order: None,
+            }],
+            folder: PathBuf::new(),
+        }
+    }
+
+    pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        self.sources.iter().flat_map(|source| &source.files)
+    }
+
+    /// Whether any input holds another system's records.
+    pub fn is_foreign(&self) -> bool {
+        self.sources
+            .iter()
+            .any(|source| source.options.is_foreign())
+    }
+
+    pub(crate) fn has_times(&self) -> bool {
+        self.sources.iter().any(Source::has_times)
+    }
+
+    /// Whether the ordinals that the records get from their files are not those of the run.
+    pub(crate) fn is_rearranged(&self) -> bool {
+        self.sources.len() > 1 || self.sources[0].order.is_some()
+    }
+}
+
+impl Source {
+    fn has_times(&self) -> bool {
+        !self.options.is_foreign() || !self.options.time_fields.is_empty()
+    }
+
+    fn is_merged(&self) -> bool {
+        self.order.is_some() && self.has_times()
+    }
+}
+
+/// Where a record comes from.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Position {
+    /// Its line, or its number in a binary trace.
+    pub(crate) line: u64,
+    pub(crate) source: u32,
+    pub(crate) file: u32,
+    is_binary: bool,
+    pub(crate) is_intact: bool,
+    pub(crate) has_time: bool,
+    /// Whether its time is a date, rather than the time since some start. `None` if the trace does not say.
+    pub(crate) is_date: Option<bool>,
+}
+
+struct Stage {
+    /// The sources that have not been read to their end.
+    unread: Range<usize>,
+    is_sorted: bool,
+    rows: Rows,
+}
+
+pub struct Feed<'a> {
+    reading: &'a Reading,
+    processes: Vec<Whose<'a>>,
+    open: Opener,
+    /// One for each source, once its turn has come.
+    parsers: Vec<Option<Parser<'a>>>,
+    stages: VecDeque<Stage>,
+    /// The stage whose first time is still to be found. Earlier records run at that time, so that their timers do not start in 1970.
+    look_ahead: Option<usize>,
+    /// The time for a record that has none.
+    clock: u64,
+    pub(crate) last: Position,
+    pub(crate) doubts: VecDeque<Doubt>,
+}
+
+impl<'a> Feed<'a> {
+    /// Another system's records go to the first process.
+    pub fn open(
+        reading: &'a Reading,
+        processes: Vec<Whose<'a>>,
+        open: Opener,
+    ) -> Result<Feed<'a>, Unusable> {
+        let mut feed = Feed::empty(reading, processes, open);
+        let sources = &reading.sources;
+        let mut start = 0;
+        for group in sources.chunk_by(|left, right| left.is_merged() && right.is_merged()) {
+            feed.stages.push_back(Stage {
+                unread: start..start + group.len(),
+                is_sorted: group[0].order.is_some(),
+                rows: Rows::default(),
+            });
+            start += group.len();
+        }
+        if !sources[0].has_times()
+            || sources
+                .iter()
+                .any(|source| source.options.malformed_as.is_some())
+        {
+            feed.look_ahead = feed.stage_with_times(0);
+        }
+        feed.open_source(0)?;
+        Ok(feed)
+    }
+
+    /// Gives these records to the first process, as if they were the lines of the first file.
+    pub fn of_records(reading: &'a Reading, records: &[Record]) -> Result<Feed<'a>, Unusable> {
+        let mut feed = Feed::empty(
+            reading,
+            Vec::new(),
+            std::rc::Rc::new(pasc_traces::intake::open),
+        );
+        let mut rows = Rows::default();
+        for (line, record) in (1..).zip(records) {
+            let position = Position {
+                line,
+                is_intact: record.is_intact(),
+                has_time: true,
+                ..Position::default()
+            };
+            rows.push(0, record, position)
+                .map_err(|error| Unusable::read(feed.place(), &error))?;
+        }
+        feed.stages.push_back(Stage {
+            unread: 0..0,
+            is_sorted: false,
+            rows,
+        });
+        Ok(feed)
+    }
+
+    fn empty(reading: &'a Reading, processes: Vec<Whose<'a>>, open: Opener) -> Feed<'a> {
+        Feed {
+            reading,
+            processes,
+            open,
+            parsers: reading.sources.iter().map(|_| None).collect(),
+            stages: VecDeque::new(),
+            look_ahead: None,
+            clock: 0,
+            last: Position::default(),
+            doubts: VecDeque::new(),
+        }
+    }
+
+    fn stage_with_times(&self, first: usize) -> Option<usize> {
+        let has_times =
+            |stage: &usize| self.reading.sources[self.stages[*stage].unread.start].has_times();
+        (first..self.stages.len()).find(has_times)
+    }
+
+    fn open_source(&mut self, index: usize) -> Result<(), Unusable> {
+        let source = &self.reading.sources[index];
+        let files = Files {
+            open: self.open.clone(),
+            folder: self.reading.folder.clone(),
+            ..Files::new(source.files.clone(), source.options.clone())
+        };
+        let parser = self.parsers[index].insert(Parser::open(files, self.processes.clone())?);
+        self.doubts
+            .extend(std::iter::from_fn(|| parser.take_doubt()));
+        self.last.is_binary = parser.form() == Form::Frames;
+        Ok(())
+    }
+
+    #[inline]
+    pub fn step(&mut self) -> Result<Step, Problem> {
+        if let Some(stage) = self.look_ahead {
+            return self.find_first_time(stage).map(|()| Step::Skipped);
+        }
+        let Some(stage) = self.stages.front_mut() else {
+            return Ok(Step::End);
+        };
+        let mut step = if stage.is_sorted && !stage.unread.is_empty() {
+            return self.load(0).map(|_| Step::Skipped);
+        } else if let Some((process, record, position)) = stage.rows.pop() {
+            self.last = position;
+            Step::Record(process, record)
+        } else if stage.unread.is_empty() {
+            self.stages.pop_front();
+            Step::Skipped
+        } else {
+            self.read(0)?
+        };
+        if let Step::Record(_, record) = &mut step
+            && self.last.is_intact
+        {
+            self.clock = self.clock.max(record.time);
+            if !self.last.has_time && record.time != self.clock {
+                record.time = self.clock;
+                record.crc = record.matching_crc();
+            }
+        }
+        Ok(step)
+    }
+
+    #[cold]
+    fn find_first_time(&mut self, index: usize) -> Result<(), Problem> {
+        let has_time = self.load(index)? && self.last.has_time;
+        let stage = &self.stages[index];
+        if stage.unread.is_empty() || has_time && !stage.is_sorted {
+            self.look_ahead = None;
+            match stage.rows.first_time() {
+                Some(time) => self.clock = time,
+                None => self.look_ahead = self.stage_with_times(index + 1),
+            }
+        }
+        Ok(())
+    }
+
+    /// Takes a step in the files of a stage, and keeps the record for later. Returns whether there was one.
+    #[inline(never)]
+    fn load(&mut self, stage: usize) -> Result<bool, Problem> {
+        let Step::Record(process, record) = self.read(stage)? else {
+            return Ok(false);
+        };
+        let kept = self.stages[stage].rows.push(process, &record, self.last);
+        kept.map_err(|error| Problem::Broken(Unusable::read(self.place(), &error)))?;
+        Ok(true)
+    }
+
+    #[inline]
+    fn read(&mut self, stage: usize) -> Result<Step, Problem> {
+        let index = self.stages[stage].unread.start;
+        let Some(parser) = &mut self.parsers[index] else {
+            self.open_source(index).map_err(Problem::Broken)?;
+            return Ok(Step::Skipped);
+        };
+        let file = parser.file_index();
+        let step = parser.step();
+        while let Some(doubt) = parser.take_doubt() {
+            self.doubts.push_back(doubt);
+        }
+        self.last.line = parser.position().1;
+        self.last.source = index as u32;
+        self.last.file = parser.file_index() as u32;
+        self.last.is_binary = parser.form() == Form::Frames;
+        match &step {
+            Ok(Step::Record(process, record)) => {
+                self.last.is_intact = parser.is_intact(record);
+                self.last.has_time =
+                    self.reading.sources[index].has_times() && !parser.is_malformed();
+                self.last.is_date = parser.has_date(*process);
+            }
+            Ok(Step::End) => {
+                self.end_file(stage, file);
+                let stage = &mut self.stages[stage];
+                stage.unread.start += 1;
+                if stage.is_sorted && stage.unread.is_empty() {
+                    stage.rows.sort();
+                }
+                return Ok(Step::Skipped);
+            }
+            _ if parser.file_index() != file => self.end_file(stage, file),
+            _ => {}
+        }
+        step
+    }
+
+    #[cold]
+    fn end_file(&mut self, stage: usize, file: usize) {
+        let stage = &mut self.stages[stage];
+        let source = &self.reading.sources[stage.unread.start];
+        if let Some(order) = source.order {
+            let name = shown(&source.files[file], "stdin");
+            self.doubts.extend(stage.rows.end_file(&name, order));
+        }
+    }
+
+    /// The input of the last record.
+    pub(crate) fn source(&self) -> &'a Source {
+        &self.reading.sources[self.last.source as usize]
+    }
+
+    /// The parser of the last record.
+    pub fn parser(&self) -> Option<&Parser<'a>> {
+        self.parsers[self.last.source as usize].as_ref()
+    }
+
+    /// The file and the line of the last record, or its number in a binary trace.
+    pub fn position(&self) -> (String, u64) {
+        let file = &self.source().files[self.last.file as usize];
+        (shown(file, "stdin"), self.last.line)
+    }
+
+    pub fn place(&self) -> String {
+        let (name, number) = self.position();
+        if self.last.is_binary {
+            format!("{name}: record {number}")
+        } else {
+            format!("{name}:{number}")
+        }
+    }
+
+    pub fn remarks(&self) -> Remarks {
+        let mut all = Remarks::default();
+        for remarks in self.parsers.iter().flatten().map(Parser::remarks) {
+            all.lines.extend(remarks.lines);
+            all.unhandled += remarks.unhandled;
+            all.defaults += remarks.defaults;
+        }
+        all
+    }
+}

@@ -1,0 +1,314 @@
+//! `pasc.toml`, which describes a job. `docs/reference/jobs.md` has its keys.
+//!
+//! A key is the name of a long option, so this module has no list of them: it turns keys into [words], and the options parse those.
+
+pub mod keys;
+mod parse;
+pub mod patterns;
+
+use crate::job::{Input, Job, Output};
+use crate::options::files::FileArgs;
+use crate::options::printing::{Format, OutputArgs};
+use crate::options::words;
+use pasc_console::exit::{Code, Failed};
+use pasc_traces::near::did_you_mean;
+use patterns::resolved;
+use std::fmt::Display;
+use std::io;
+use std::path::{Path, PathBuf};
+
+pub const NAME: &str = "pasc.toml";
+pub const FORMAT: u64 = 1;
+const MAX_BYTES: usize = 1 << 20;
+
+#[derive(Clone, Default)]
+pub struct JobFile {
+    pub path: PathBuf,
+    pub program: PathBuf,
+    entries: Vec<Entry>,
+    inputs: Vec<Table>,
+    outputs: Vec<Table>,
+    pub tests: Vec<Test>,
+    /// Files that only look like snapshots.
+    pub ignored: Vec<PathBuf>,
+}
+
+/// A key that stands for an option.
+#[derive(Clone)]
+struct Entry {
+    line: usize,
+    words: Vec<String>,
+}
+
+/// An input or an output.
+#[derive(Clone)]
+struct Table {
+    name: String,
+    line: usize,
+    files: Files,
+    entries: Vec<Entry>,
+}
+
+/// Names or patterns, relative to the job file.
+#[derive(Clone)]
+struct Files {
+    line: usize,
+    names: Vec<String>,
+}
+
+#[derive(Clone)]
+pub struct Test {
+    pub expected: PathBuf,
+    /// Other files for the named input, or for the only one.
+    inputs: Vec<(Option<String>, Files)>,
+    entries: Vec<Entry>,
+}
+
+/// How a run differs from its job file.
+#[derive(Clone, Default)]
+pub struct Changes {
+    /// The index of a test.
+    pub test: Option<usize>,
+    pub options: Vec<String>,
+    /// Other files for the named input, or for the only one, relative to the working directory.
+    pub files: Vec<(Option<String>, PathBuf)>,
+}
+
+/// Whether a file is called `pasc.toml` or `NAME.pasc.toml`.
+pub fn is_job_name(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    name.strip_suffix(NAME)
+        .is_some_and(|start| start.is_empty() || start.ends_with('.'))
+}
+
+impl JobFile {
+    /// Returns `None` for a cluster file.
+    pub fn read(path: &Path) -> Result<Option<JobFile>, Failed> {
+        let text = pasc_traces::bounded::read_text(path, MAX_BYTES, "a job file");
+        let text = text.map_err(|error| Failed::read(path.display(), &error))?;
+        // Patterns expand without a leading `./`.
+        parse::parse(path.strip_prefix(".").unwrap_or(path), &text)
+    }
+
+    pub fn job(&self, changes: &Changes) -> Result<Job, Failed> {
+        let test = changes.test.map(|index| &self.tests[index]);
+        let top = words_of(&self.entries);
+        let of_test = words_of(test.map_or(&[], |test| &test.entries));
+        let upper = words::layered(&[&of_test, &changes.options]);
+        let all = words::layered(&[&["--as-service".to_owned()], &top, &upper]);
+        let of = |table: &Table| words::layered(&[&top, &words_of(&table.entries), &upper]);
+        let mut job = Job {
+            file: Some(self.path.clone()),
+            program: Some(self.program.clone()),
+            args: words::parse(&all).map_err(Failed::usage)?,
+            inputs: Vec::new(),
+            outputs: Vec::new(),
+        };
+        for (table, files) in self.inputs.iter().zip(self.files(test, changes)?) {
+            let args = words::parse(&words::among::<FileArgs>(&of(table)));
+            let args = args.map_err(Failed::usage)?;
+            job.inputs.push(Input { files, args });
+        }
+        for table in &self.outputs {
+            let args = words::parse(&words::among::<OutputArgs>(&of(table)));
+            let output = self.output(table, args.map_err(Failed::usage)?, &job)?;
+            job.outputs.push(output);
+        }
+        Ok(job)
+    }
+
+    /// The changes for a job that is only checked, and so needs none of its files.
+    pub fn without_files(&self) -> Changes {
+        let files = self
+            .inputs
+            .iter()
+            .map(|input| (Some(input.name.clone()), self.path.clone()));
+        Changes {
+            files: files.collect(),
+            ..Changes::default()
+        }
+    }
+
+    /// The files of each input.
+    fn files(&self, test: Option<&Test>, changes: &Changes) -> Result<Vec<Vec<PathBuf>>, Failed> {
+        let mut all = vec![Vec::new(); self.inputs.len()];
+        for (name, file) in &changes.files {
+            let found = match file.to_str() {
+                Some(pattern) => patterns::expand(Path::new(""), pattern),
+                None => Ok(vec![file.clone()]),
+            };
+            let index = self.input_index(name.as_deref()).map_err(Failed::usage)?;
+            all[index].extend(found.map_err(|error| Failed::read(file.display(), &error))?);
+        }
+        for (name, files) in test.into_iter().flat_map(|test| &test.inputs) {
+            let index = self.input_index(name.as_deref());
+            all[index.map_err(|why| at(&self.path, files.line, why))?] = self.expand(files)?;
+        }
+        for (input, files) in self.inputs.iter().zip(&mut all) {
+            if files.is_empty() {
+                *files = self.expand(&input.files)?;
+            }
+            if test.is_some() && files.contains(&"-".into()) {
+                let problem = "a test cannot read stdin; give it a file for this input";
+                return Err(at(&self.path, input.line, problem));
+            }
+        }
+        Ok(all)
+    }
+
+    fn input_index(&self, name: Option<&str>) -> Result<usize, String> {
+        let names = Vec::from_iter(self.inputs.iter().map(|input| input.name.as_str()));
+        let known = names.join(", ");
+        match name {
+            None if names.len() == 1 => Ok(0),
+            None => Err(format!(
+                "the job has the inputs {known}; name one, as in `--input {0}=FILE`, or `input = {{ {0} = \"FILE\" }}` in a test",
+                names[0]
+            )),
+            Some(name) => names.iter().position(|own| *own == name).ok_or_else(|| {
+                let hint = did_you_mean(name, names.iter().copied());
+                format!("the job has no input `{name}`; it has {known}{hint}")
+            }),
+        }
+    }
+
+    fn expand(&self, files: &Files) -> Result<Vec<PathBuf>, Failed> {
+        let mut all = Vec::new();
+        for name in &files.names {
+            let failed =
+                |error| unreadable(&self.path, files.line, &self.folder().join(name), &error);
+            all.extend(patterns::expand(self.folder(), name).map_err(failed)?);
+        }
+        Ok(all)
+    }
+
+    fn output(&self, table: &Table, args: OutputArgs, job: &Job) -> Result<Output, Failed> {
+        let wrong = |problem: &str| Err(at(&self.path, table.files.line, problem));
+        let file = match &table.files.names[..] {
+            [name] if name == "-" => {
+                return wrong("to print a message on stdout, give it no `[output]`");
+            }
+            [name] => self.folder().join(name),
+            _ => return wrong("an output has one file"),
+        };
+        let place = resolved(&file);
+        let snapshots = self.tests.iter().map(|test| &test.expected);
+        let mut used = job
+            .files()
+            .chain([&self.path, &self.program])
+            .chain(snapshots);
+        if self.reads(&file) || used.any(|other| resolved(other) == place) {
+            return wrong(&format!(
+                "{} is also an input of this job, or matches an input's pattern; choose another name or folder for the result",
+                file.display()
+            ));
+        }
+        let is_device = file.exists() && !file.is_file();
+        if !is_device
+            && job
+                .outputs
+                .iter()
+                .any(|other| resolved(&other.file) == place)
+        {
+            return wrong("another output has the same file; each type of message needs its own");
+        }
+        let Some(format) = args.format.or(Format::of_name(&file)) else {
+            return wrong(
+                "the name must end in `.csv` or `.jsonl`, unless the table has a key such as `format = \"csv\"`",
+            );
+        };
+        Ok(Output {
+            message: table.name.clone(),
+            file,
+            format,
+            args: args.print,
+        })
+    }
+
+    /// Whether the job or one of its tests would read a file.
+    pub fn reads(&self, file: &Path) -> bool {
+        let of_tests = self.tests.iter().flat_map(|test| &test.inputs);
+        let all = self.inputs.iter().map(|input| &input.files);
+        all.chain(of_tests.map(|(_, files)| files))
+            .flat_map(|files| &files.names)
+            .any(|name| patterns::covers(self.folder(), name, file))
+    }
+
+    pub fn has_results(&self) -> bool {
+        !self.outputs.is_empty()
+    }
+
+    pub fn folder(&self) -> &Path {
+        self.path.parent().unwrap_or(Path::new(""))
+    }
+
+    /// Describes the job, and lets `check` examine it. If a setting of the file is wrong, the error has its line.
+    pub fn checked<T>(
+        &self,
+        changes: &Changes,
+        check: impl Fn(Job) -> Result<T, Failed>,
+    ) -> Result<T, Failed> {
+        let failed = match self.job(changes).and_then(&check) {
+            Err(failed) if failed.code == Code::Usage => failed,
+            result => return result,
+        };
+        let changes = Changes {
+            options: Vec::new(),
+            ..changes.clone()
+        };
+        let error_of = |file: &JobFile| file.job(&changes).and_then(&check).err();
+        let has_line = failed
+            .text
+            .starts_with(&format!("{}:", self.path.display()));
+        if has_line || error_of(self).as_ref() != Some(&failed) {
+            return Err(failed);
+        }
+        // The checks know nothing of lines, so find one without which the job is right, or at least has another error.
+        let lines = self.lines().into_iter().rev();
+        let errors = lines.map(|line| (line, error_of(&self.without(line))));
+        let causes = errors.filter(|(_, error)| error.as_ref() != Some(&failed));
+        match causes.min_by_key(|(_, error)| error.is_some()) {
+            Some((line, _)) => Err(at(&self.path, line, keys::respell(&failed.text))),
+            None => Err(failed),
+        }
+    }
+
+    /// The lines of all options, and those that start an output.
+    fn lines(&self) -> Vec<usize> {
+        let tables = self.inputs.iter().chain(&self.outputs);
+        let entries = (self.entries.iter())
+            .chain(tables.flat_map(|table| &table.entries))
+            .chain(self.tests.iter().flat_map(|test| &test.entries));
+        let outputs = self.outputs.iter().map(|output| output.line);
+        outputs.chain(entries.map(|entry| entry.line)).collect()
+    }
+
+    fn without(&self, line: usize) -> JobFile {
+        let mut file = self.clone();
+        file.outputs.retain(|output| output.line != line);
+        let tables = file.inputs.iter_mut().chain(&mut file.outputs);
+        let all = (tables.map(|table| &mut table.entries))
+            .chain(file.tests.iter_mut().map(|test| &mut test.entries))
+            .chain([&mut file.entries]);
+        all.for_each(|entries| entries.retain(|entry| entry.line != line));
+        file
+    }
+}
+
+fn words_of(entries: &[Entry]) -> Vec<String> {
+    entries
+        .iter()
+        .flat_map(|entry| entry.words.clone())
+        .collect()
+}
+
+fn at(job: &Path, line: usize, problem: impl Display) -> Failed {
+    Failed::usage(format!("{}:{line}: {problem}", job.display()))
+}
+
+fn unreadable(job: &Path, line: usize, file: &Path, error: &io::Error) -> Failed {
+    Failed::read(
+        format_args!("{}:{line}: {}", job.display(), file.display()),
+        error,
+    )
+}

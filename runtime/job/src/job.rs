@@ -1,0 +1,133 @@
+//! The description of a run, whether it comes from the command line, a job file or the first line of a snapshot.
+
+use crate::options::JobArgs;
+use crate::options::files::FileArgs;
+use crate::options::printing::{Format, PrintArgs};
+use crate::options::schedule::TimersBy;
+use pasc_console::exit::Failed;
+use pasc_traces::near::did_you_mean;
+use std::path::{Path, PathBuf};
+
+#[derive(Clone, PartialEq)]
+pub struct Job {
+    /// The job file, if there is one.
+    pub file: Option<PathBuf>,
+    /// `None` if all processes come from `--process`.
+    pub program: Option<PathBuf>,
+    pub args: JobArgs,
+    /// At least one, in the order in which they run.
+    pub inputs: Vec<Input>,
+    pub outputs: Vec<Output>,
+}
+
+/// Files that are read in the same way.
+#[derive(Clone, PartialEq)]
+pub struct Input {
+    /// At least one.
+    pub files: Vec<PathBuf>,
+    pub args: FileArgs,
+}
+
+/// The file for one type of message.
+#[derive(Clone, PartialEq)]
+pub struct Output {
+    pub message: String,
+    pub file: PathBuf,
+    pub format: Format,
+    pub args: PrintArgs,
+}
+
+impl Job {
+    /// A run without a job file: it has one input, and prints to stdout.
+    pub fn of_options(program: Option<PathBuf>, files: Vec<PathBuf>, args: JobArgs) -> Job {
+        Job {
+            file: None,
+            program,
+            inputs: vec![Input {
+                files,
+                args: args.recorded.files.clone(),
+            }],
+            outputs: Vec::new(),
+            args,
+        }
+    }
+
+    pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
+        self.inputs.iter().flat_map(|input| &input.files)
+    }
+
+    /// Whether any input holds another system's records.
+    pub fn is_foreign(&self) -> bool {
+        self.inputs.iter().any(|input| input.args.is_foreign())
+    }
+
+    pub fn is_service(&self) -> bool {
+        let schedule = &self.args.recorded.schedule;
+        schedule.as_service || schedule.advance.is_some() || self.is_foreign()
+    }
+
+    pub fn usual_timers(&self) -> TimersBy {
+        if self.is_service() {
+            TimersBy::Auto
+        } else {
+            TimersBy::Trace
+        }
+    }
+
+    /// The address and the program file of each process.
+    pub fn processes(&self) -> Result<Vec<(String, PathBuf)>, Failed> {
+        let args = &self.args.recorded;
+        let own = args.program.own.as_deref();
+        let mut processes = Vec::new();
+        if let Some(file) = &self.program {
+            processes.push((own_address(own, file)?, file.clone()));
+        } else if own.is_some() || args.process.is_empty() {
+            let text = "`--self` needs a PROGRAM; those of `--process` have an address already";
+            return Err(Failed::usage(text));
+        }
+        for (address, file) in &args.process {
+            let file = PathBuf::from(file);
+            let address = own_address(Some(address), &file)?;
+            if processes.iter().any(|(other, _)| *other == address) {
+                let text = format!("two processes have the address `{address}`; give each its own");
+                return Err(Failed::usage(text));
+            }
+            processes.push((address, file));
+        }
+        Ok(processes)
+    }
+}
+
+/// The address of a process that has not been given one: the name of its program's file.
+pub fn own_address(given: Option<&str>, path: &Path) -> Result<String, Failed> {
+    let address = match given {
+        Some(given) => given.to_owned(),
+        None => match path.file_stem() {
+            Some(name) => name.to_string_lossy().into_owned(),
+            None => {
+                let problem = "this is a directory; name a program in it";
+                return Err(Failed::file(path.display(), problem));
+            }
+        },
+    };
+    if (1..=pasc_vm::frame::MAX_ADDRESS_BYTES).contains(&address.len()) {
+        return Ok(address);
+    }
+    Err(Failed::usage(format!(
+        "`{address}` cannot be an address: addresses have 1 to {} bytes; choose one with \
+         `--self ADDRESS`",
+        pasc_vm::frame::MAX_ADDRESS_BYTES
+    )))
+}
+
+/// The index of the process with an address.
+pub fn find_process(addresses: &[&str], address: &str) -> Result<usize, Failed> {
+    let found = addresses.iter().position(|own| *own == address);
+    found.ok_or_else(|| {
+        let hint = did_you_mean(address, addresses.iter().copied());
+        let known = addresses.join(", ");
+        Failed::usage(format!(
+            "there is no process `{address}`; there are {known}{hint}"
+        ))
+    })
+}

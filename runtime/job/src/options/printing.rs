@@ -1,0 +1,104 @@
+//! The options that decide how outputs are printed.
+
+use super::files::check_fields;
+use clap::{Args, ValueEnum};
+use pasc_console::exit::Failed;
+use pasc_traces::foreign::Looks;
+use pasc_traces::spelling::times::Durations;
+use pasc_vm::Program;
+use serde::Serialize;
+use std::path::Path;
+
+/// A decimal has no more places than this.
+const MAX_PLACES: u32 = 18;
+
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Format {
+    /// One JSON object per line, with the receiver, type, body and checksum
+    #[default]
+    Jsonl,
+    /// One JSON object per line, with only the message's fields
+    Bodies,
+    /// A header, and one row per message; all messages must have one type
+    Csv,
+    /// The binary frames that are sent over the network
+    Frames,
+}
+
+impl Format {
+    /// The format of a result, which holds one type of message.
+    pub fn of_name(file: &Path) -> Option<Format> {
+        match file.extension()?.to_ascii_lowercase().to_str()? {
+            "csv" => Some(Format::Csv),
+            "jsonl" | "ndjson" => Some(Format::Bodies),
+            "frames" => Some(Format::Frames),
+            _ => None,
+        }
+    }
+}
+
+#[derive(Clone, Copy, PartialEq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum DurationForm {
+    /// A time if it is longer than a year, and otherwise seconds
+    Auto,
+    /// `2030-01-31T08:00:00Z`
+    Time,
+    /// `1.5s`
+    Seconds,
+    /// A number of microseconds
+    Micros,
+}
+
+#[derive(Args, Serialize, Clone, Default, PartialEq)]
+#[serde(rename_all = "kebab-case")]
+pub struct PrintArgs {
+    /// End each line with a running checksum, and add a closing line, so that `pasc verify` can check the output
+    #[arg(long)]
+    pub checksums: bool,
+    /// With `--output bodies` or `csv`: pad decimals and floats to this many places; no number is rounded
+    #[arg(long, value_name = "[FIELD=]COUNT")]
+    pub places: Vec<String>,
+    /// With `--output bodies` or `csv`: how to print a `duration` [default: auto]
+    #[arg(long, value_enum, value_name = "FORM")]
+    pub durations: Option<DurationForm>,
+    /// With `--output csv`: do not put `'` in front of text that a spreadsheet would run as a formula
+    #[arg(long)]
+    pub no_escape: bool,
+}
+
+// The keys of an `[output]` table, besides `file`.
+#[derive(Args, Clone, PartialEq)]
+pub struct OutputArgs {
+    #[arg(long, value_enum)]
+    pub format: Option<Format>,
+    #[command(flatten)]
+    pub print: PrintArgs,
+}
+
+impl PrintArgs {
+    pub(crate) fn looks(&self, programs: &[&Program], is_job: bool) -> Result<Looks, Failed> {
+        let mut places = Vec::new();
+        for text in &self.places {
+            let (field, count) = super::by_field(text);
+            let Ok(count @ ..=MAX_PLACES) = count.parse() else {
+                return Err(Failed::usage(format!(
+                    "`--places`: expected a number from 0 to {MAX_PLACES}, found `{count}`"
+                )));
+            };
+            check_fields(programs, &field)?;
+            places.push((field, count));
+        }
+        Ok(Looks {
+            durations: match self.durations {
+                None | Some(DurationForm::Auto) => Durations::Auto,
+                Some(DurationForm::Time) => Durations::Time,
+                Some(DurationForm::Seconds) => Durations::Seconds,
+                Some(DurationForm::Micros) => Durations::Micros,
+            },
+            is_for_people: is_job,
+            places,
+        })
+    }
+}

@@ -1,0 +1,270 @@
+//! A [`Job`] that has been checked against its programs: all that one side of a run starts from.
+
+use crate::doubts::Policy;
+use crate::feed::{Reading, Source};
+use crate::job::{Job, find_process};
+use crate::machine::Subject;
+use crate::options::params::{limits, params};
+use crate::options::printing::{Format, PrintArgs};
+use crate::options::schedule::TimersBy;
+use crate::printer::{Printer, Printing};
+use pasc_console::exit::Failed;
+use pasc_console::file_kind::FileKind;
+use pasc_console::output::{names_descriptor, protect_inputs};
+use pasc_host::config::ModeName;
+use pasc_host::guard::Damaged;
+use pasc_traces::Whose;
+use pasc_traces::foreign::find_message;
+use pasc_traces::spelling::times;
+use pasc_vm::Program;
+use pasc_vm::process::Options;
+use pasc_vm::types::{Type, TypeTable};
+use std::path::{Path, PathBuf};
+
+pub struct Plan {
+    pub subjects: Vec<Subject>,
+    pub mode: ModeName,
+    pub repairs: bool,
+    /// The limits that the user has set, which therefore do not grow.
+    pub fixed_limits: Vec<String>,
+    pub reading: Reading,
+    pub timers: TimersBy,
+    /// Whether messages to `self` and late inputs are handled.
+    pub is_service: bool,
+    /// The time that passes after the last input.
+    pub advance_us: u64,
+    /// The number of inputs after which the run stops.
+    pub until: Option<u64>,
+    /// The time of the saved state that the first process continues from.
+    pub resumed_at: Option<u64>,
+    pub policy: Policy,
+    pub stdout: Printing,
+    pub results: Vec<ResultFile>,
+    pub delivery: Delivery,
+    pub reports: Reports,
+}
+
+pub struct ResultFile {
+    pub path: PathBuf,
+    pub printing: Printing,
+}
+
+impl ResultFile {
+    /// A device or a pipe is written to, and not replaced.
+    pub(crate) fn is_device(&self) -> bool {
+        names_descriptor(&self.path) || self.path.metadata().is_ok_and(|found| !found.is_file())
+    }
+
+    /// Refuses to replace a file that holds something else than earlier results.
+    pub(crate) fn protect(&self, subjects: &[Subject]) -> Result<(), Failed> {
+        let mut fields = Vec::new();
+        for Subject { program, .. } in subjects {
+            let records = self
+                .printing
+                .only
+                .iter()
+                .flat_map(|name| find_message(program, name));
+            let all = records.flat_map(|record| program.types.fields(record));
+            fields.extend(all.map(|field| field.name.as_str()));
+        }
+        protect_inputs(&self.path)?;
+        FileKind::Results(&fields).protect(&self.path).map_err(|mut failed| {
+            failed.text += "\n   = if it holds results with other columns, which you no longer need, move it away";
+            failed
+        })
+    }
+}
+
+/// What becomes of the outputs.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Delivery {
+    /// The results replace their files.
+    Commit,
+    /// The results follow the other outputs on stdout.
+    Print,
+    /// Only the run's watcher gets the outputs.
+    Withhold,
+}
+
+/// What a run shows besides its outputs.
+#[derive(Clone, Copy, Default)]
+pub struct Reports {
+    pub final_state: bool,
+    pub state_changes: bool,
+    pub stats_table: bool,
+    pub stats_json: bool,
+}
+
+impl Plan {
+    /// Runs these processes on a trace, without any option.
+    pub fn of_trace(subjects: Vec<Subject>, trace: &Path) -> Plan {
+        Plan {
+            subjects,
+            mode: ModeName::Lockstep,
+            repairs: false,
+            fixed_limits: Vec::new(),
+            reading: Reading::of_trace(trace),
+            timers: TimersBy::Trace,
+            is_service: false,
+            advance_us: 0,
+            until: None,
+            resumed_at: None,
+            policy: Policy::default(),
+            stdout: Printing::default(),
+            results: Vec::new(),
+            delivery: Delivery::Print,
+            reports: Reports::default(),
+        }
+    }
+
+    /// `programs` are those of [`Job::processes`]. Without a `hash_key`, every run is the same.
+    pub fn new(
+        job: &Job,
+        programs: &[Program],
+        mode: ModeName,
+        hash_key: Option<[u64; 2]>,
+    ) -> Result<Plan, Failed> {
+        let args = &job.args.recorded;
+        let subjects = subjects(job, programs, hash_key)?;
+        let processes = Vec::from_iter(subjects.iter().map(Subject::whose));
+        let programs = Vec::from_iter(subjects.iter().map(|subject| &subject.program));
+        let printing = |format: Format, only: Vec<String>, print: &PrintArgs| {
+            let printing = Printing {
+                format,
+                only,
+                looks: print.looks(&programs, job.file.is_some())?,
+                keeps_formulas: print.no_escape,
+                has_checksums: print.checksums,
+            };
+            Printer::new(&printing, &processes).map(|_| printing)
+        };
+        let results = job.outputs.iter().map(|output| {
+            Ok(ResultFile {
+                path: output.file.clone(),
+                printing: printing(output.format, vec![output.message.clone()], &output.args)?,
+            })
+        });
+        let format = job.args.output.unwrap_or_default();
+        Ok(Plan {
+            mode,
+            repairs: job.args.protection.repair && mode != ModeName::Plain,
+            fixed_limits: Vec::from_iter(args.program.limit.iter().map(|(name, _)| name.clone())),
+            timers: args.schedule.timers.unwrap_or(job.usual_timers()),
+            is_service: job.is_service(),
+            advance_us: args.schedule.advance.as_deref().map_or(Ok(0), advance_us)?,
+            until: args.schedule.until,
+            resumed_at: None,
+            policy: Policy::of(job),
+            stdout: printing(format, args.only.clone(), &job.args.print)?,
+            results: results.collect::<Result<_, Failed>>()?,
+            reading: reading(job, &programs)?,
+            delivery: Delivery::Print,
+            reports: Reports::default(),
+            subjects,
+        })
+    }
+
+    pub fn processes(&self) -> Vec<Whose<'_>> {
+        self.subjects.iter().map(Subject::whose).collect()
+    }
+}
+
+fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
+    if job.files().filter(|file| file.as_os_str() == "-").count() > 1 {
+        return Err(Failed::usage("stdin can be read only once"));
+    }
+    let sources = job.inputs.iter().map(|input| {
+        Ok(Source {
+            files: input.files.clone(),
+            options: input.args.options_for(programs)?,
+            order: input.args.order,
+        })
+    });
+    let folder = job.file.as_deref().and_then(Path::parent);
+    Ok(Reading {
+        sources: sources.collect::<Result<_, Failed>>()?,
+        folder: folder.map(Path::to_owned).unwrap_or_default(),
+    })
+}
+
+fn advance_us(text: &str) -> Result<u64, Failed> {
+    let micros = times::span(text).and_then(|micros| micros.try_into().ok());
+    micros.ok_or_else(|| {
+        Failed::usage(format!(
+            "`--advance`: expected a duration such as `90s` or `1d`, found `{text}`"
+        ))
+    })
+}
+
+/// Copies a program. Its digest does not cover what is derived from its types, such as their fingerprints, so that is derived again.
+fn copy(program: &Program) -> Result<Program, Damaged> {
+    let mut copy = program.clone();
+    copy.types =
+        TypeTable::try_from(Vec::<Type>::from(copy.types)).map_err(|_| Damaged("the program"))?;
+    Some(copy)
+        .filter(Program::is_intact)
+        .ok_or(Damaged("the program"))
+}
+
+fn subjects(
+    job: &Job,
+    programs: &[Program],
+    hash_key: Option<[u64; 2]>,
+) -> Result<Vec<Subject>, Failed> {
+    let args = &job.args.recorded;
+    let limits = limits(&args.program.limit)?;
+    let mut processes = Vec::new();
+    for (index, (address, file)) in job.processes()?.iter().enumerate() {
+        let keyed = match hash_key {
+            Some(key) => Options::new(address, key),
+            None => Options::reproducible(address),
+        };
+        let options = Options {
+            limits,
+            // Each process draws numbers of its own.
+            random_seed: args.seed.unwrap_or(0).wrapping_add(index as u64),
+            incarnation: args.incarnation.unwrap_or(0),
+            ..keyed
+        };
+        processes.push(Subject {
+            name: file.display().to_string(),
+            program: copy(&programs[index])?,
+            options,
+        });
+    }
+    give_params(&args.program.param, &mut processes)?;
+    for process in &mut processes {
+        process.options = process.options.clone().sealed();
+    }
+    Ok(processes)
+}
+
+/// Hands each parameter to the process that `ADDRESS/` names, or to all that have one of its name.
+fn give_params(given: &[(String, String)], processes: &mut [Subject]) -> Result<(), Failed> {
+    for (name, value) in given {
+        let (takers, name) = match name.rsplit_once('/') {
+            Some((address, name)) => {
+                let addresses: Vec<&str> = processes.iter().map(|it| it.whose().own).collect();
+                (vec![find_process(&addresses, address)?], name)
+            }
+            None => {
+                let has =
+                    |process: &Subject| process.program.params.iter().any(|p| p.name == *name);
+                let all = 0..processes.len();
+                (
+                    all.filter(|index| has(&processes[*index])).collect(),
+                    name.as_str(),
+                )
+            }
+        };
+        // A name that nobody has is refused by the first, with what it has.
+        let takers = if takers.is_empty() { vec![0] } else { takers };
+        for index in takers {
+            let process = &mut processes[index];
+            let given = [(name.to_owned(), value.clone())];
+            let values = params(&process.program, &given)?;
+            process.options.params.extend(values);
+        }
+    }
+    Ok(())
+}

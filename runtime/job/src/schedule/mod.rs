@@ -1,0 +1,204 @@
+//! The one schedule of all runs. It yields the next input and takes back the outputs.
+//!
+//! It prints nothing, and does not care which build of the machine runs. A hardened run has two, which share no variable. So the code here
+//! needs no guards of its own. It checks only what comes from the machines, because both get that from one place.
+
+mod clock;
+mod ending;
+mod next;
+mod outcome;
+mod timeline;
+
+use crate::feed::Feed;
+use crate::options::schedule::TimersBy;
+use crate::plan::Plan;
+use next::Phase;
+use pasc_host::timers::Timers;
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::{Problem, Record, Whose};
+use pasc_vm::process::Statistics;
+use pasc_vm::program::HandlerKind;
+use std::collections::VecDeque;
+use timeline::Timeline;
+
+/// What is to happen next.
+#[derive(Clone, PartialEq, Eq)]
+pub(crate) enum Action {
+    /// Give [`Schedule::input`] to a process. The CRC covers the whole input, and the machine verifies it.
+    Run {
+        process: usize,
+        crc: u32,
+    },
+    Nothing,
+    Doubt(Doubt),
+    /// The file has a problem that ends the run.
+    Stop(Problem),
+    End,
+}
+
+#[derive(Default)]
+pub struct Input {
+    pub process: usize,
+    pub record: Record,
+    /// For a timer that the schedule fires: the time up to which timers are being fired.
+    pub fired_until: Option<u64>,
+    /// Whether it comes from a file, and not from the run.
+    pub is_record: bool,
+}
+
+/// What a schedule knows of one process.
+pub struct Member<'a> {
+    pub whose: Whose<'a>,
+    pub(crate) timers: Timers,
+    /// The last ordinal, if the run numbers the inputs itself.
+    ordinal: u64,
+    /// The ordinal of the last input that was committed.
+    committed: u64,
+    /// Messages and timer orders.
+    outputs: u64,
+    /// `sent` counts only messages.
+    pub(crate) did: Statistics,
+    /// How often each handler ran.
+    pub(crate) ran: Vec<u64>,
+    /// Whether a trap has stopped it.
+    pub has_stopped: bool,
+    /// Whether the program has `on end`.
+    has_end: bool,
+    /// In a run without times: the inputs that would read `now`.
+    clock_readers: Vec<HandlerKind>,
+}
+
+#[derive(Default)]
+pub struct Counts {
+    pub inputs: u64,
+    /// The inputs that were records of a file.
+    pub records: u64,
+    /// The inputs since the last record.
+    consequences: u64,
+    /// The malformed records that were skipped.
+    pub(crate) malformed: u64,
+    /// The inputs of processes that have stopped.
+    pub(crate) lost: u64,
+}
+
+/// What only `--as-service` would have handled.
+#[derive(Default)]
+struct LeftOut {
+    has_due_timers: bool,
+    own_messages: u64,
+    late_inputs: u64,
+}
+
+pub struct Schedule<'a> {
+    pub plan: &'a Plan,
+    pub feed: Feed<'a>,
+    pub members: Vec<Member<'a>>,
+    pub counts: Counts,
+    pub input: Input,
+    /// Whether the last two records start on the same line.
+    pub shares_line: bool,
+    pub(crate) timeline: Timeline,
+    /// Whether this schedule has met a reason to break the run off.
+    pub(crate) has_failed: bool,
+    phase: Phase,
+    has_started: bool,
+    /// Whether the run numbers the inputs itself.
+    renumbers: bool,
+    /// The record that waits while the processes start, or while earlier timers fire.
+    held: Option<(usize, Record)>,
+    last_line: u64,
+    /// Messages between processes, each after its receiver.
+    queue: VecDeque<(usize, Vec<u8>)>,
+    /// How many messages the last report has queued. They are no sign of an endless loop.
+    reported: u64,
+    /// How many of the waiting timers were set before the present instant.
+    older_timers: Option<usize>,
+    /// Whether the result of the input is still to come.
+    is_waiting: bool,
+    /// Whether the trace has had a line that fires a timer.
+    has_timer_lines: bool,
+    /// Whether a late record can have changed the result; `None` until another system's file has one.
+    is_late_doubtful: Option<bool>,
+    left_out: LeftOut,
+}
+
+impl<'a> Schedule<'a> {
+    pub fn new(plan: &'a Plan, feed: Feed<'a>) -> Schedule<'a> {
+        let has_times = plan.reading.has_times();
+        let members = plan.processes().into_iter();
+        Schedule {
+            plan,
+            feed,
+            members: members.map(|whose| Member::new(whose, has_times)).collect(),
+            counts: Counts::default(),
+            input: Input::default(),
+            shares_line: false,
+            timeline: Timeline::new(plan.resumed_at.unwrap_or(0)),
+            has_failed: false,
+            phase: Phase::Reading,
+            has_started: false,
+            renumbers: plan.subjects.len() > 1
+                || plan.reading.files().count() > 1
+                || plan.reading.is_rearranged()
+                || plan.is_service
+                || plan.timers == TimersBy::Auto,
+            held: None,
+            last_line: 0,
+            queue: VecDeque::new(),
+            reported: 0,
+            older_timers: None,
+            is_waiting: false,
+            has_timer_lines: false,
+            is_late_doubtful: None,
+            left_out: LeftOut::default(),
+        }
+    }
+
+    /// The process of the present input.
+    pub fn whose(&self) -> Whose<'a> {
+        self.members[self.input.process].whose
+    }
+
+    /// Whether the present input may visit the whole state, and so gets [limits that grow with it](crate::limits).
+    #[inline]
+    pub(crate) fn is_report(&self) -> bool {
+        self.is_ending() || self.input.fired_until.is_some() && self.plan.reading.is_foreign()
+    }
+
+    /// Whether the present input is `on end`, or follows from it.
+    pub fn is_ending(&self) -> bool {
+        matches!(self.phase, Phase::Ending(_))
+    }
+
+    /// The records that it took to get here. A record that has not run yet can already have set the time.
+    pub fn records_needed(&self) -> u64 {
+        self.counts.records + u64::from(self.held.is_some())
+    }
+
+    /// The next action reports it.
+    #[cold]
+    fn doubt(&mut self, cause: Cause, text: String) {
+        self.feed.doubts.push_back(Doubt::new(cause, text));
+    }
+}
+
+impl<'a> Member<'a> {
+    fn new(whose: Whose<'a>, has_times: bool) -> Member<'a> {
+        Member {
+            whose,
+            timers: Timers::default(),
+            ordinal: 0,
+            committed: 0,
+            outputs: 0,
+            did: Statistics::default(),
+            ran: vec![0; whose.program.handlers.len()],
+            has_stopped: false,
+            has_end: whose.program.end_message().is_some(),
+            clock_readers: if has_times {
+                Vec::new()
+            } else {
+                clock::readers(whose.program)
+            },
+        }
+    }
+}

@@ -1,0 +1,161 @@
+//! Takes what a machine has made of an input. Each output has a CRC, and the state counts inputs and outputs.
+
+use super::Schedule;
+use crate::machine::Machines;
+use pasc_console::exit::Failed;
+use pasc_host::guard::Damaged;
+use pasc_host::timers::Timers;
+use pasc_traces::Whose;
+use pasc_traces::doubt::Cause;
+use pasc_vm::error::{ErrorCode, Refusal};
+use pasc_vm::frame::Frame;
+use pasc_vm::process::Handled;
+use pasc_vm::program::HandlerKind;
+use pasc_vm::timer::Order;
+
+const OUTPUT: Damaged = Damaged("an output");
+
+impl Schedule<'_> {
+    /// Takes the result of the proposed input, or the code of its runtime error. `emit` gets each message that is an output of the run.
+    pub(crate) fn take(
+        &mut self,
+        handled: Result<&Handled, ErrorCode>,
+        mut emit: impl FnMut(Whose, &Frame, &[u8]) -> Result<(), Failed>,
+    ) -> Result<(), Failed> {
+        if !std::mem::take(&mut self.is_waiting) {
+            return Err(Damaged("the order of the inputs").into());
+        }
+        let member = &mut self.members[self.input.process];
+        let record = &self.input.record;
+        match self.input.fired_until {
+            // A report would reach its limit again after every later record.
+            Some(_)
+                if handled.is_err_and(ErrorCode::is_limit) && self.plan.reading.is_foreign() => {}
+            // A service tries again. Waiting for the next input keeps a long gap from repeating the error endlessly.
+            Some(until) if handled.is_err() && self.plan.is_service => {
+                _ = member.timers.failed(&record.frame, until)
+            }
+            Some(_) => member.timers.succeeded(&record.frame),
+            None => {}
+        }
+        match handled {
+            Err(_) => member.did.failed += 1,
+            Ok(Handled::Unhandled(kind)) => {
+                member.did.unhandled += 1;
+                self.check_clock(*kind);
+                self.check_handlers(*kind);
+            }
+            Ok(Handled::Refused(refusal)) => {
+                member.did.refused += 1;
+                self.left_out.late_inputs +=
+                    u64::from(*refusal == Refusal::Stale && record.time < self.timeline.now);
+            }
+            Ok(Handled::Done { handler, outputs }) => {
+                member.did.handled += 1;
+                member.committed = record.ordinal;
+                member.timers.fired(&record.frame);
+                *member.ran.get_mut(handler.0 as usize).ok_or(OUTPUT)? += 1;
+                let kind = member.whose.program.handlers[handler.0 as usize].kind;
+                self.check_clock(kind);
+                for bytes in *outputs {
+                    self.route(bytes, &mut emit)?;
+                }
+                if self.counts.consequences == 1 && self.is_report() {
+                    self.reported = self.queue.len() as u64;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    #[inline]
+    fn check_clock(&mut self, kind: HandlerKind) {
+        let readers = &mut self.members[self.input.process].clock_readers;
+        if readers.contains(&kind) {
+            readers.clear();
+            let text = format!(
+                "{}: the program reads `now`, but no input has a time; name its column with `--time-field COLUMN`",
+                self.place()
+            );
+            self.doubt(Cause::NoTime, text);
+        }
+    }
+
+    /// A false guard is a filter, but a message without any handler is lost.
+    fn check_handlers(&mut self, kind: HandlerKind) {
+        let program = self.whose().program;
+        if let HandlerKind::Message(message) = kind
+            && program.handlers.iter().all(|handler| handler.kind != kind)
+        {
+            let cause = if self.input.is_record {
+                Cause::NoHandler
+            } else {
+                Cause::Undelivered
+            };
+            let name = program.message_name(message);
+            let text = format!(
+                "{}: the program has no handler for `{name}`; add `on {name}`",
+                self.place()
+            );
+            self.doubt(cause, text);
+        }
+    }
+
+    /// Keeps a timer order, emits a message, and queues one that a process of this run will handle.
+    fn route(
+        &mut self,
+        bytes: &[u8],
+        emit: &mut impl FnMut(Whose, &Frame, &[u8]) -> Result<(), Failed>,
+    ) -> Result<(), Failed> {
+        let sender = &mut self.members[self.input.process];
+        sender.outputs += 1;
+        if Timers::is_order(bytes) {
+            // The check comes last, so that it covers the copy.
+            sender.timers.take(bytes);
+            Order::parse(bytes).map_err(|_| OUTPUT)?;
+            return Ok(());
+        }
+        sender.did.sent += 1;
+        let frame = Frame::parse(bytes).map_err(|_| OUTPUT)?;
+        let is_service = self.plan.is_service || self.is_ending();
+        let receiver = self
+            .members
+            .iter()
+            .position(|member| member.whose.own == frame.destination);
+        if !is_service || receiver != Some(self.input.process) {
+            emit(self.whose(), &frame, bytes)?;
+        }
+        match receiver {
+            Some(receiver) if is_service || self.members.len() > 1 => {
+                self.queue.push_back((receiver, bytes.to_vec()))
+            }
+            Some(_) => {
+                self.left_out.own_messages += 1;
+                // If the run goes on, one doubt at its end counts them all.
+                if self.plan.policy.fails_on(Cause::Undelivered) {
+                    self.doubt_own_messages();
+                }
+            }
+            None => {}
+        }
+        Ok(())
+    }
+
+    /// Checks that the machine has committed exactly the inputs that this schedule thinks, and that the schedule has got all their outputs.
+    pub(crate) fn check_counts(&self, machines: &mut Machines) -> Result<(), Failed> {
+        let member = &self.members[self.input.process];
+        if machines[self.input.process].last_input_and_outputs()
+            != (member.committed, member.outputs)
+        {
+            return Err(Damaged("a count of inputs or outputs").into());
+        }
+        Ok(())
+    }
+
+    /// After a trap, the process of the last input loses all further ones.
+    pub(crate) fn stop_process(&mut self) {
+        self.is_waiting = false;
+        self.has_failed = true;
+        self.members[self.input.process].has_stopped = true;
+    }
+}

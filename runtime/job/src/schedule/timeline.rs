@@ -1,0 +1,102 @@
+//! The time of a run, and the records that came too late for it.
+
+use crate::feed::{Feed, Position};
+use pasc_console::report::count_grouped;
+use pasc_traces::spelling::times;
+
+/// A bare number from 1990 on is taken for a date.
+const FIRST_DATE: u64 = 631_152_000_000_000;
+
+#[derive(Default)]
+pub(crate) struct Timeline {
+    /// Microseconds since the epoch.
+    pub(super) now: u64,
+    /// The time of the saved state that the first process continues from, or 0.
+    start: u64,
+    /// The inputs that ran later than their own time.
+    pub(crate) late: u64,
+    /// The longest of those delays, and its place.
+    latest: (u64, String),
+    /// The time and position of the last record that had a time.
+    previous: Option<(u64, Position)>,
+    /// How often a record was newer, or older, than the one above it in its file.
+    rises: u64,
+    falls: u64,
+    /// Whether one input has started before another had ended.
+    has_overlap: bool,
+}
+
+impl Timeline {
+    pub(super) fn new(start: u64) -> Timeline {
+        Timeline {
+            now: start,
+            start,
+            ..Timeline::default()
+        }
+    }
+
+    /// The time at which the feed's last record runs. After a saved state, a time such as `5s` counts from that state, but a date does not.
+    #[inline]
+    pub(super) fn time_of(&mut self, written: u64, feed: &Feed, takes_late: bool) -> u64 {
+        let position = feed.last;
+        if !position.has_time {
+            return written.max(self.now);
+        }
+        let is_relative =
+            written < self.start && !position.is_date.unwrap_or(written >= FIRST_DATE);
+        let time = if is_relative {
+            self.start + written
+        } else {
+            written
+        };
+        if let Some((before, above)) = self.previous.replace((time, position)) {
+            if above.source != position.source {
+                self.has_overlap |= time < before;
+            } else if above.file == position.file {
+                self.rises += u64::from(time > before);
+                self.falls += u64::from(time < before);
+            }
+        }
+        let earliest = if takes_late { self.now } else { self.start };
+        if time < earliest {
+            self.late += 1;
+            if earliest - time > self.latest.0 {
+                self.latest = (earliest - time, feed.place());
+            }
+        }
+        time.max(earliest)
+    }
+
+    /// Describes the first late record, before it runs.
+    pub(super) fn first_late(&self) -> String {
+        let (delay, place) = &self.latest;
+        format!(
+            "{place}: this record is {} older than an earlier one, so it would run at the wrong time{}",
+            times::length(*delay),
+            self.advice()
+        )
+    }
+
+    /// Describes all late records, after they have run.
+    pub(super) fn all_late(&self) -> String {
+        let (delay, place) = &self.latest;
+        format!(
+            "{} came late and ran at the latest time so far; the longest delay was {}, at {place}{}",
+            count_grouped(self.late, "input"),
+            times::length(*delay),
+            self.advice()
+        )
+    }
+
+    fn advice(&self) -> &'static str {
+        if self.falls > 3 * self.rises {
+            "\n   = the newest records seem to come first; `--order newest-first` puts them in order"
+        } else if self.has_overlap {
+            "\n   = to merge inputs by time, put them next to each other, and give each an `--order`, such as `--order time`"
+        } else if self.now > self.start || self.falls > 0 {
+            "\n   = `--order time` sorts the records"
+        } else {
+            ""
+        }
+    }
+}

@@ -1,0 +1,327 @@
+//! The part of a run that exists once: the machines, stdout, stderr and the result files. It carries out only what both sides propose.
+//!
+//! | step | check |
+//! | --- | --- |
+//! | an input runs | both sides have proposed the same CRC, which the lanes verify |
+//! | it commits | each side verifies the CRC of every output, and compares its counts with those of the state |
+//! | it is refused or unhandled | the second side's copy runs too, and must end in the same way |
+//! | text leaves | both sides have printed the same bytes |
+//! | a result replaces its file | the first side's bytes, read back from the file, have the second side's checksum |
+//! | the run ends well | both sides have reached the end, and the machine code is unchanged |
+//!
+//! In `plain` mode there is only one side.
+
+mod losses;
+mod prompt;
+mod report;
+mod results;
+mod side;
+mod start;
+mod stats;
+mod watcher;
+
+pub use losses::{check_invariant, invariants};
+pub use report::confirm_success;
+pub use start::{run, start_machines};
+pub use watcher::{Rejection, Role, Watcher};
+
+use crate::commit::Draft;
+use crate::feed::skippable;
+use crate::machine::{Process, ended};
+use crate::plan::Delivery;
+use crate::schedule::Action;
+use crate::{code_check, limits};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::interrupt;
+use pasc_console::progress::Progress;
+use pasc_console::report::{count_grouped, say};
+use pasc_host::config::ModeName;
+use pasc_host::guard::twice;
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::{Parser, Problem};
+use pasc_vm::limits::Limits;
+use pasc_vm::process::{Failure, Handled};
+use side::Side;
+use std::time::Instant;
+
+pub struct World<'a> {
+    sides: Vec<Side<'a>>,
+    machines: Vec<Box<dyn Process<'a> + 'a>>,
+    out: prompt::Shared,
+    /// One for each result.
+    drafts: Vec<Option<Draft>>,
+    role: Role,
+    /// Whether the watcher needs no further input.
+    is_answered: bool,
+    /// Whether a full state has been reported.
+    was_full: bool,
+    code: Code,
+    progress: Progress,
+    since: Instant,
+}
+
+/// Lets each side take a step, and returns the result on which they agree.
+#[inline]
+fn agreed<'a, T: PartialEq>(
+    sides: &mut [Side<'a>],
+    name: &'static str,
+    mut step: impl FnMut(&mut Side<'a>) -> Result<T, Failed>,
+) -> Result<T, Failed> {
+    let mut step =
+        |side: &mut Side<'a>| step(side).inspect_err(|_| side.schedule.has_failed = true);
+    match sides {
+        [only] => step(only),
+        _ => twice(name, |side| step(&mut sides[side])).map(|[first, _]| first),
+    }
+}
+
+impl<'a> World<'a> {
+    /// Hands over one input after the other until the files, or the interest in them, end.
+    fn feed(&mut self, watcher: &mut dyn Watcher<'a>) -> Result<(), Failed> {
+        agreed(&mut self.sides, "the state", |side| {
+            side.begin(&mut self.machines)
+        })?;
+        watcher.begin(self)?;
+        self.pass_on()?;
+        while !self.is_closed() && !self.is_answered() {
+            self.stop_if_interrupted()?;
+            match self.next_action()? {
+                Action::Run { .. } => self.run_input(watcher)?,
+                Action::Nothing => {}
+                Action::Doubt(doubt) => self.tell(format!("warning: {}", doubt.text))?,
+                Action::Stop(problem) => return self.stop_reading(problem),
+                Action::End => break,
+            }
+        }
+        // The check reads the state, so it would find a bit that the watcher has flipped.
+        let is_left_to_watcher =
+            self.role.is_test || self.role.is_question || self.role.injects_faults;
+        if !is_left_to_watcher && !self.is_closed() {
+            for doubt in self.final_invariants(&[])? {
+                self.doubt(&doubt)?;
+            }
+        }
+        watcher.end(self)
+    }
+
+    /// It takes two variables, because this ends a run without an error.
+    fn is_answered(&self) -> bool {
+        self.is_answered && self.role.is_question
+    }
+
+    fn next_action(&mut self) -> Result<Action, Failed> {
+        let mut shortage = None;
+        let action = agreed(&mut self.sides, "an input", |side| {
+            let action = side.next_action();
+            if matches!(&action, Ok(Action::Stop(Problem::Broken(why))) if why.is_out_of_memory()) {
+                shortage = Some(action.clone());
+            }
+            action
+        });
+        shortage.unwrap_or(action)
+    }
+
+    #[cold]
+    fn stop_reading(&mut self, problem: Problem) -> Result<(), Failed> {
+        // Reading also fails if the outputs cannot be written, and after Ctrl-C.
+        self.flush()?;
+        self.stop_if_interrupted()?;
+        if self.is_closed() && matches!(problem, Problem::Broken(_)) {
+            return Ok(());
+        }
+        let schedule = self.schedule();
+        let parser = schedule.feed.parser();
+        if let Problem::Malformed(text) = &problem
+            && schedule.plan.policy.is_strict
+        {
+            let mut advice = parser.and_then(Parser::advice);
+            if schedule.feed.source().options.is_foreign() {
+                advice =
+                    Some("`--malformed-as MESSAGE` passes such records to the program".to_owned());
+            }
+            let advice = advice.map(|advice| format!("\n   = {advice}"));
+            let doubt = Doubt::new(
+                Cause::Malformed,
+                format!("{text}{}", advice.unwrap_or_default()),
+            );
+            self.doubt(&doubt)?;
+        }
+        Err(skippable(problem, self.schedule().feed.parser()))
+    }
+
+    /// Ends the run after Ctrl-C, and says how far it got.
+    fn stop_if_interrupted(&self) -> Result<(), Failed> {
+        if !interrupt::is_requested() {
+            return Ok(());
+        }
+        let schedule = self.schedule();
+        let records = count_grouped(schedule.counts.records, "record");
+        Err(Failed::new(
+            Code::Undecided,
+            format!(
+                "interrupted {} {}; {records} ran",
+                schedule.preposition(),
+                schedule.feed.place()
+            ),
+        ))
+    }
+
+    fn run_input(&mut self, watcher: &mut dyn Watcher<'a>) -> Result<(), Failed> {
+        self.progress.step();
+        // The first inputs load most of the code that the run needs.
+        if matches!(self.schedule().counts.inputs, 2 | 100 | 10_000) {
+            code_check::add_new()?;
+        }
+        watcher.before_input(self)?;
+        let process = self.schedule().input.process;
+        let usual = &self.schedule().plan.subjects[process].options.limits;
+        if self.sides.iter().any(|side| side.schedule.is_report()) {
+            let grown = self.set_limits(true)?;
+            self.handle(watcher, &grown)?;
+            self.set_limits(false)?;
+        } else {
+            self.handle(watcher, usual)?;
+        }
+        if self.schedule().members[process].has_stopped {
+            return Ok(());
+        }
+        agreed(&mut self.sides, "an output", |side| {
+            if side.schedule.plan.mode != ModeName::Plain {
+                side.schedule.check_counts(&mut self.machines)?;
+            }
+            side.print_changes(&mut self.machines)
+        })?;
+        if self.schedule().plan.delivery == Delivery::Withhold {
+            let frames = agreed(&mut self.sides, "an output", |side| {
+                Ok(std::mem::take(&mut side.withheld))
+            })?;
+            for frame in frames {
+                watcher.output(self.schedule(), &frame)?;
+            }
+        }
+        self.pass_on()?;
+        self.write_full_buffers()?;
+        watcher.after_input(self)
+    }
+
+    /// Gives the process of the present input the limits for a report, or its usual ones.
+    fn set_limits(&mut self, is_for_report: bool) -> Result<Limits, Failed> {
+        self.agree_on("a limit", |schedule, machines| {
+            let process = schedule.input.process;
+            let machine = machines[process].as_mut();
+            let limits = if is_for_report && schedule.is_report() {
+                limits::grown(schedule.plan, process, machine)
+            } else {
+                schedule.plan.subjects[process].options.limits
+            };
+            machine.set_limits(&limits);
+            Ok(limits)
+        })
+    }
+
+    /// Runs the proposed input, and gives the result to the sides.
+    fn handle(&mut self, watcher: &mut dyn Watcher<'a>, limits: &Limits) -> Result<(), Failed> {
+        let schedule = &self.sides[0].schedule;
+        let process = schedule.input.process;
+        let handled = watcher.run(schedule, self.machines[process].as_mut());
+        let taken = agreed(&mut self.sides, "an output", |side| match &handled {
+            Ok(handled) => side.take(Ok(handled)),
+            Err(Failure::Error(error)) => side.take(Err(error.code)),
+            Err(Failure::Trap(_) | Failure::Stopped) => Ok(()),
+        });
+        let is_unhandled = matches!(handled, Ok(Handled::Unhandled(_)));
+        let rejection = match handled {
+            Ok(Handled::Done { .. } | Handled::Unhandled(_)) => Ok(None),
+            Ok(Handled::Refused(refusal)) => Ok(Some(Rejection::Refused(refusal))),
+            Err(Failure::Error(error)) => Ok(Some(Rejection::Failed(error))),
+            Err(failure) => Err(failure),
+        };
+        watcher.after_handler(self)?;
+        self.show_repairs()?;
+        taken?;
+        match rejection {
+            Ok(None) => {
+                if is_unhandled {
+                    self.confirm_loss(None)?;
+                }
+                match self.machines[process].caught_limit() {
+                    Some(code) => self.doubt_caught_limit(code, limits),
+                    None => Ok(()),
+                }
+            }
+            Ok(Some(rejection)) => {
+                if let Rejection::Refused(refusal) = rejection {
+                    self.confirm_loss(Some(refusal))?;
+                }
+                if watcher.expects(self.schedule(), &rejection)? {
+                    return Ok(());
+                }
+                self.reject(&rejection, limits)
+            }
+            Err(failure) => self.stop_process(&failure),
+        }
+    }
+
+    /// Moves what the sides have printed to stdout's buffers.
+    fn pass_on(&mut self) -> Result<(), Failed> {
+        let mut out = self.out.borrow_mut();
+        match &mut self.sides[..] {
+            [first, second] => {
+                out.take_both([&mut first.stdout.printed, &mut second.stdout.printed])
+            }
+            sides => out.write(sides[0].stdout.printed.drain(..).as_slice()),
+        }
+    }
+
+    pub fn flush(&self) -> Result<(), Failed> {
+        self.out.borrow_mut().flush()
+    }
+
+    /// Whether nobody reads the outputs any more.
+    pub fn is_closed(&self) -> bool {
+        !self.role.is_test && self.out.borrow().is_closed()
+    }
+
+    /// Prints a line for people, after the outputs that came before it.
+    pub fn tell(&self, text: String) -> Result<(), Failed> {
+        let flushed = self.flush();
+        say(self.schedule().plan.policy.respell(text));
+        flushed
+    }
+
+    fn show_repairs(&mut self) -> Result<(), Failed> {
+        let schedule = &self.sides[0].schedule;
+        if schedule.plan.repairs {
+            for repair in self.machines[schedule.input.process].take_repairs() {
+                self.tell(format!("warning: {}: {repair}", schedule.place()))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Whether a failure comes from damage that nobody has asked for. Nothing may be printed after that.
+    fn is_real_damage(&self, failed: &Failed) -> bool {
+        failed.code == Code::Trap && !self.role.injects_faults
+    }
+
+    /// A process has failed for good. After `--flip`, the others go on, to show how they cope.
+    #[cold]
+    pub fn stop_process(&mut self, failure: &Failure) -> Result<(), Failed> {
+        self.sides
+            .iter_mut()
+            .for_each(|side| side.schedule.stop_process());
+        let schedule = &self.sides[0].schedule;
+        let failed = ended(&schedule.place(), failure);
+        if self.is_real_damage(&failed) || schedule.members.iter().all(|member| member.has_stopped)
+        {
+            return Err(failed);
+        }
+        self.flush()?;
+        self.code = self.code.max(failed.report());
+        let own = schedule.members[schedule.input.process].whose.own;
+        say(format!(
+            "warning: `{own}` has stopped and loses its messages; the others continue"
+        ));
+        Ok(())
+    }
+}

@@ -1,0 +1,152 @@
+//! Takes the results from the sides to their files, or in a dry run to stdout.
+
+use super::{World, agreed};
+use crate::code_check;
+use crate::commit::Draft;
+use crate::machine::ended;
+use crate::plan::{Delivery, Plan};
+use pasc_console::exit::{Code, Failed};
+use pasc_console::output::whole_file;
+use pasc_console::report::say;
+use pasc_host::guard::{Damaged, twice};
+
+const BUFFER_BYTES: usize = 1 << 16;
+
+/// A draft for each result that replaces a file. The others wait in memory until the run has succeeded.
+pub(super) fn drafts(plans: &[Plan; 2]) -> Result<Vec<Option<Draft>>, Failed> {
+    let [wanted, _] = twice("a result", |side| {
+        let plan = &plans[side];
+        let is_wanted = plan
+            .results
+            .iter()
+            .map(|result| plan.delivery == Delivery::Commit && !result.is_device());
+        Ok::<_, Failed>(Vec::from_iter(is_wanted))
+    })?;
+    let mut drafts = Vec::new();
+    for (index, is_wanted) in wanted.into_iter().enumerate() {
+        let paths = plans.each_ref().map(|plan| &*plan.results[index].path);
+        if is_wanted {
+            plans[0].results[index].protect(&plans[0].subjects)?;
+        }
+        drafts.push(is_wanted.then(|| Draft::create(paths)).transpose()?);
+    }
+    Ok(drafts)
+}
+
+impl World<'_> {
+    #[inline]
+    pub(super) fn write_full_buffers(&mut self) -> Result<(), Failed> {
+        for index in 0..self.drafts.len() {
+            if self.sides[0].results[index].printed.len() >= BUFFER_BYTES {
+                self.write_result(index)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn write_result(&mut self, index: usize) -> Result<(), Failed> {
+        if let Some(draft) = &mut self.drafts[index] {
+            draft.write(&self.sides[0].results[index].printed)?;
+            for side in &mut self.sides {
+                let result = &mut side.results[index];
+                result.sum.add(&result.printed);
+                result.printed.clear();
+            }
+        }
+        Ok(())
+    }
+
+    /// Hands the results over. The run must have reached its end without a failure.
+    pub(super) fn deliver(&mut self) -> Result<(), Failed> {
+        let delivery = agreed(&mut self.sides, "a result", |side| {
+            let code = side.code();
+            side.results
+                .iter_mut()
+                .for_each(|result| result.close(code));
+            Ok((side.schedule.plan.delivery, side.results.len()))
+        })?;
+        match delivery {
+            (Delivery::Withhold, _) | (_, 0) => Ok(()),
+            (Delivery::Print, _) => self.print_results(),
+            (Delivery::Commit, _) => self.commit(),
+        }
+    }
+
+    fn take_result(&mut self, index: usize) -> Result<Vec<u8>, Failed> {
+        agreed(&mut self.sides, "a result", |side| {
+            Ok(std::mem::take(&mut side.results[index].printed))
+        })
+    }
+
+    fn print_results(&mut self) -> Result<(), Failed> {
+        for (index, result) in self.schedule().plan.results.iter().enumerate() {
+            self.tell(format!("== {}", result.path.display()))?;
+            for side in &mut self.sides {
+                side.stdout.printed.append(&mut side.results[index].printed);
+            }
+            self.pass_on()?;
+        }
+        self.flush()
+    }
+
+    fn commit(&mut self) -> Result<(), Failed> {
+        if self.out.borrow().is_closed() {
+            return Err(Failed::io("stdout was closed before the run had ended"));
+        }
+        for machine in &mut self.machines {
+            machine
+                .scrub()
+                .map_err(|failure| ended("the final state", &failure))?;
+        }
+        for (index, result) in self.schedule().plan.results.iter().enumerate() {
+            self.write_result(index)?;
+            match (&self.drafts[index], self.sides.last()) {
+                (Some(draft), Some(side)) => draft.seal(&side.results[index].sum)?,
+                _ => whole_file(&result.path, &self.take_result(index)?)?,
+            }
+        }
+        code_check::check()?;
+        self.stop_if_interrupted()?;
+        for side in &self.sides {
+            let is_written = side.results.iter().all(|result| result.printed.is_empty());
+            let is_sound = !side.schedule.has_failed && side.code() == Code::Done;
+            if !(side.schedule.is_complete() && is_sound && is_written) {
+                return Err(Damaged("the end of the run").into());
+            }
+        }
+        self.drafts.iter().flatten().try_for_each(Draft::install)
+    }
+
+    /// Asks the file system whether each result is in place, because a flipped bit can skip any step that led there.
+    pub(super) fn confirm_results(&self) -> Result<(), Failed> {
+        for plan in self.sides.iter().map(|side| side.schedule.plan) {
+            for (index, result) in plan.results.iter().enumerate() {
+                let is_in_place = match self.drafts.get(index) {
+                    Some(Some(draft)) => draft.is_installed()?,
+                    _ => plan.delivery != Delivery::Commit || result.is_device(),
+                };
+                if !is_in_place {
+                    return Err(Damaged("a result").into());
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Says which files are new.
+    pub(super) fn report_results(&self) {
+        let names = |is_new: bool| {
+            let drafts = self.drafts.iter().flatten();
+            let drafts = drafts.filter(|draft| draft.is_installed() == Ok(is_new));
+            Vec::from_iter(drafts.map(|draft| draft.shown.as_str())).join(", ")
+        };
+        match (names(true).as_str(), names(false).as_str()) {
+            ("", "") => {}
+            (new, "") => say(format!("wrote {new}")),
+            ("", old) => say(format!("note: did not write {old}")),
+            (new, old) => say(format!(
+                "note: wrote {new}, but not {old}; run the command again to finish"
+            )),
+        }
+    }
+}

@@ -1,0 +1,239 @@
+//! One side of a run: everything around the machines, from the bytes of the files to the text of the outputs.
+//!
+//! A hardened run has two sides, which share no variable. Each has its own plan, feed, schedule and printers. A side only proposes actions
+//! and text, and the [world](super) carries out what both have proposed.
+
+use super::stats;
+use crate::commit::Sum;
+use crate::doubts::{self, Tally};
+use crate::feed::Feed;
+use crate::machine::{Machines, ended};
+use crate::plan::{Delivery, Plan};
+use crate::printer::{Printer, Printing};
+use crate::schedule::{Action, Member, Schedule};
+use pasc_console::exit::{Code, Failed};
+use pasc_host::timers::Timers;
+use pasc_traces::Whose;
+use pasc_traces::checksums::Stamper;
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::intake::Opener;
+use pasc_vm::Value;
+use pasc_vm::error::ErrorCode;
+use pasc_vm::process::Handled;
+
+/// The text for stdout, or for one result file.
+pub(super) struct Channel {
+    pub(super) printer: Printer,
+    stamper: Option<Stamper>,
+    /// The bytes that the world has not taken yet.
+    pub(super) printed: Vec<u8>,
+    /// Of the bytes that it has taken for a file.
+    pub(super) sum: Sum,
+}
+
+fn append(stamper: &mut Option<Stamper>, bytes: &[u8], printed: &mut Vec<u8>) {
+    match stamper {
+        Some(stamper) => stamper.push(bytes, printed),
+        None => printed.extend_from_slice(bytes),
+    }
+}
+
+impl Channel {
+    fn open(printing: &Printing, processes: &[Whose]) -> Result<Channel, Failed> {
+        let mut channel = Channel {
+            printer: Printer::new(printing, processes)?,
+            stamper: printing.stamper(),
+            printed: Vec::new(),
+            sum: Sum::default(),
+        };
+        let header = std::mem::take(&mut channel.printer.text);
+        channel.print(&header);
+        Ok(channel)
+    }
+
+    fn print(&mut self, line: &str) {
+        append(&mut self.stamper, line.as_bytes(), &mut self.printed);
+    }
+
+    /// Prints the closing line of `--checksums`.
+    pub(super) fn close(&mut self, code: Code) {
+        if let Some(stamper) = self.stamper.take() {
+            stamper.close(code as u8, &mut self.printed);
+        }
+    }
+}
+
+pub(super) struct Side<'a> {
+    pub(super) schedule: Schedule<'a>,
+    pub(super) tally: Tally,
+    pub(super) stdout: Channel,
+    pub(super) results: Vec<Channel>,
+    /// The frames for the watcher, until the world takes them.
+    pub(super) withheld: Vec<Vec<u8>>,
+    /// The state of each process that was printed last.
+    shown: Vec<Option<Value>>,
+}
+
+impl<'a> Side<'a> {
+    pub(super) fn open(plan: &'a Plan, open: Opener) -> Result<Side<'a>, Failed> {
+        let all = plan.processes();
+        let results = plan.results.iter();
+        let results = results.map(|result| Channel::open(&result.printing, &all));
+        Ok(Side {
+            stdout: Channel::open(&plan.stdout, &all)?,
+            results: results.collect::<Result<_, _>>()?,
+            shown: vec![None; all.len()],
+            schedule: Schedule::new(plan, Feed::open(&plan.reading, all, open)?),
+            tally: Tally::default(),
+            withheld: Vec::new(),
+        })
+    }
+
+    /// Takes over the timers of a saved state, and prints the first state.
+    pub(super) fn begin(&mut self, machines: &mut Machines) -> Result<(), Failed> {
+        if self.schedule.plan.resumed_at.is_some() {
+            let armed = machines[0]
+                .armed_timers()
+                .map_err(|failure| ended("reading the state", &failure))?;
+            self.schedule.members[0].timers = Timers::new(&armed);
+        }
+        self.print_changes(machines)
+    }
+
+    /// A doubt is an action only if it is to be shown as a warning.
+    #[inline]
+    pub(super) fn next_action(&mut self) -> Result<Action, Failed> {
+        match self.schedule.next_action() {
+            Ok(Action::Doubt(doubt)) if !self.judge(&doubt)? => Ok(Action::Nothing),
+            action => action,
+        }
+    }
+
+    /// Counts a doubt, and fails unless the run may go on. Returns whether to show it.
+    #[cold]
+    pub(super) fn judge(&mut self, doubt: &Doubt) -> Result<bool, Failed> {
+        let is_shown = self.tally.add(doubt.cause);
+        if self.schedule.plan.policy.fails_on(doubt.cause) {
+            return Err(doubts::failure(doubt));
+        }
+        Ok(is_shown)
+    }
+
+    /// Takes the result of the proposed input, and prints each message where it belongs.
+    pub(super) fn take(&mut self, handled: Result<&Handled, ErrorCode>) -> Result<(), Failed> {
+        let is_withheld = self.schedule.plan.delivery == Delivery::Withhold;
+        self.schedule.take(handled, |whose, frame, bytes| {
+            let mut results = self.results.iter_mut();
+            let result = results.find(|result| result.printer.takes(frame));
+            let channel = result.unwrap_or(&mut self.stdout);
+            if !is_withheld {
+                let text = channel.printer.print(whose, frame, bytes)?;
+                append(&mut channel.stamper, text, &mut channel.printed);
+            } else if channel.printer.takes(frame) {
+                self.withheld.push(bytes.to_vec());
+            }
+            Ok(())
+        })
+    }
+
+    /// Prints what has changed in the states since the last call, if that was asked for.
+    pub(super) fn print_changes(&mut self, machines: &mut Machines) -> Result<(), Failed> {
+        let Schedule {
+            plan,
+            members,
+            counts,
+            ..
+        } = &self.schedule;
+        if !plan.reports.state_changes {
+            return Ok(());
+        }
+        for ((member, machine), shown) in members.iter().zip(machines).zip(&mut self.shown) {
+            if member.has_stopped {
+                continue;
+            }
+            let state = machine
+                .state()
+                .map_err(|failure| ended("reading the state", &failure))?;
+            if shown.as_ref() != Some(&state) {
+                self.stdout.print(&stats::changes(
+                    member.whose,
+                    counts.inputs,
+                    shown.as_ref(),
+                    &state,
+                    members.len() > 1,
+                    plan.stdout.style(),
+                ));
+                *shown = Some(state);
+            }
+        }
+        Ok(())
+    }
+
+    /// Prints the final states and the counts, as far as that was asked for.
+    pub(super) fn print_totals(&mut self, machines: &mut Machines) -> Result<(), Failed> {
+        let Schedule {
+            plan,
+            members,
+            counts,
+            ..
+        } = &self.schedule;
+        for (member, machine) in members.iter().zip(&mut *machines) {
+            if plan.reports.final_state {
+                let state = match machine.state() {
+                    // Its trap has been reported.
+                    Err(_) if member.has_stopped => continue,
+                    state => state.map_err(|failure| ended(member.whose.own, &failure))?,
+                };
+                let line =
+                    stats::state(member.whose, &state, members.len() > 1, plan.stdout.style());
+                self.stdout.print(&line);
+            }
+        }
+        if plan.reports.stats_json {
+            let line = stats::object(&self.counts_of(machines), counts.inputs, &self.tally);
+            self.stdout.print(&line);
+        }
+        Ok(())
+    }
+
+    pub(super) fn counts_of(&self, machines: &mut Machines) -> Vec<stats::Counts<'_>> {
+        let all = self.schedule.members.iter().zip(machines);
+        let all = all.map(|(member, machine)| stats::Counts {
+            whose: member.whose,
+            inputs: member.did,
+            ran: &member.ran,
+            commits: machine.commits(),
+            state_words: machine.words().len(),
+        });
+        all.collect()
+    }
+
+    /// The exit code for a failed or refused input. In a trace, a refusal can be intended.
+    pub(super) fn code_of(&self, cause: Cause) -> Code {
+        let plan = self.schedule.plan;
+        match cause {
+            _ if plan.policy.allows(cause) => Code::Done,
+            Cause::Failed => Code::Runtime,
+            _ if plan.policy.is_strict || plan.reading.is_foreign() => Code::Io,
+            _ => Code::Done,
+        }
+    }
+
+    /// The exit code that the counts call for, unless the watcher decides.
+    pub(super) fn code(&self) -> Code {
+        if self.schedule.plan.delivery == Delivery::Withhold {
+            return Code::Done;
+        }
+        let losses = |member: &Member| {
+            [
+                (Cause::Failed, member.did.failed),
+                (Cause::Refused, member.did.refused),
+            ]
+        };
+        let losses = self.schedule.members.iter().flat_map(losses);
+        let causes = losses.filter(|(_, count)| *count > 0);
+        causes
+            .map(|(cause, _)| self.code_of(cause))
+            .fold(Code::Done, Code::max)
+    }
+}

@@ -1,0 +1,120 @@
+//! The one way for a tool to follow a run, or to interfere with it.
+
+use super::{World, agreed};
+use crate::machine::{Machines, Process};
+use crate::schedule::Schedule;
+use pasc_console::exit::{Code, Failed};
+use pasc_traces::Record;
+use pasc_vm::error::{Refusal, RuntimeError};
+use pasc_vm::process::{Failure, Handled};
+
+/// Why an input that has a handler has committed nothing.
+pub enum Rejection {
+    Refused(Refusal),
+    Failed(Box<RuntimeError>),
+}
+
+/// What a run has to expect from its watcher.
+#[derive(Clone, Copy)]
+pub struct Role {
+    /// It flips bits, so a trap is no news, and the other processes go on.
+    pub injects_faults: bool,
+    /// It can fail the run without the sides.
+    pub can_fail: bool,
+    /// It compares the whole run, whatever becomes of stdout, and checks the invariants itself.
+    pub is_test: bool,
+    /// It prints an answer instead of the outputs.
+    pub is_question: bool,
+    /// Whether the run ends with its notes and counts even if it succeeds.
+    pub shows_counts: bool,
+    /// Whether Ctrl-C lets the run print what it has.
+    pub defers_interrupt: bool,
+}
+
+/// The methods come in the order in which a run calls them.
+pub trait Watcher<'a> {
+    fn role(&self) -> Role;
+
+    fn begin(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+
+    fn before_input(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+
+    /// Gives the present input to its machine.
+    fn run<'m>(
+        &mut self,
+        schedule: &Schedule,
+        machine: &'m mut (dyn Process<'a> + 'a),
+    ) -> Result<Handled<'m>, Failure>;
+
+    /// The handler has ended, in whatever way, and its outputs have not left yet.
+    fn after_handler(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+
+    /// Whether a rejection is expected, and so no doubt.
+    fn expects(&mut self, schedule: &Schedule, rejection: &Rejection) -> Result<bool, Failed>;
+
+    /// Takes a frame, if the plan withholds the outputs.
+    fn output(&mut self, schedule: &Schedule, frame: &[u8]) -> Result<(), Failed>;
+
+    /// Can end the run with [`World::stop_early`].
+    fn after_input(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+
+    /// The last input has run.
+    fn end(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+
+    /// Gives the verdict, even on a run that has failed. `is_whole` says whether the sides have reached their end without a failure.
+    fn finish(&mut self, world: &mut World<'a>, is_whole: bool, failures: &mut Vec<Failed>);
+
+    /// Can say notes. Returns what to add to the line of counts.
+    fn summary(&self) -> String;
+}
+
+/// What a watcher can see and do.
+impl<'a> World<'a> {
+    pub fn schedule(&self) -> &Schedule<'a> {
+        &self.sides[0].schedule
+    }
+
+    pub fn parts(&mut self) -> (&Schedule<'a>, &mut Machines<'a>) {
+        (&self.sides[0].schedule, &mut self.machines)
+    }
+
+    /// Computes something on each side, and returns the result on which they agree.
+    pub fn agree_on<T: PartialEq>(
+        &mut self,
+        name: &'static str,
+        mut compute: impl FnMut(&Schedule<'a>, &mut Machines<'a>) -> Result<T, Failed>,
+    ) -> Result<T, Failed> {
+        agreed(&mut self.sides, name, |side| {
+            compute(&side.schedule, &mut self.machines)
+        })
+    }
+
+    /// Changes the present input, as if its file had it so.
+    pub fn change_input(&mut self, change: impl Fn(&mut Record)) {
+        for side in &mut self.sides {
+            change(&mut side.schedule.input.record);
+        }
+    }
+
+    pub fn print(&self, text: &str) -> Result<(), Failed> {
+        self.out.borrow_mut().write(text.as_bytes())
+    }
+
+    /// No later input can matter.
+    pub fn stop_early(&mut self) {
+        self.is_answered = true;
+    }
+
+    /// The errors that the run has reported were all expected.
+    pub fn forgive_errors(&mut self) {
+        self.code = Code::Done;
+    }
+
+    /// A failure that the watcher has found in the state.
+    pub fn violated(&mut self, text: String) -> Failed {
+        for side in &mut self.sides {
+            side.schedule.has_failed = true;
+        }
+        Failed::new(self.code.max(Code::Found), text)
+    }
+}

@@ -1,0 +1,147 @@
+//! A commit that is interrupted, fails or has a rival.
+
+use super::*;
+use crate::common::{PATIENCE, command, executable};
+use std::collections::BTreeMap;
+use std::io::Write;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+/// Starts a run that reads stdin, and waits until it holds its last draft.
+pub(super) fn waiting_run(desk: &Desk) -> Child {
+    let mut run = command(&["run", "--trace", "-"]);
+    let run = run
+        .current_dir(&desk.0)
+        .stdin(Stdio::piped())
+        .stderr(Stdio::null());
+    let child = run.spawn().unwrap();
+    let start = Instant::now();
+    while !desk.has("out/.count.jsonl.pasc-new") {
+        assert!(start.elapsed() < PATIENCE);
+        std::thread::sleep(Duration::from_millis(5));
+    }
+    child
+}
+
+#[test]
+fn a_second_run_stays_out_and_a_rerun_clears_up_after_a_kill() {
+    let desk = Desk::sums("rivals");
+    let mut first = waiting_run(&desk);
+    desk.fails("run", 5, &["another run is writing it"]);
+    first
+        .stdin
+        .take()
+        .unwrap()
+        .write_all(b"who,amount\neve,1\n")
+        .unwrap();
+    assert!(first.wait().unwrap().success());
+
+    let mut killed = waiting_run(&desk);
+    killed.kill().unwrap();
+    killed.wait().unwrap();
+    assert_eq!(desk.text("totals.csv"), "who,amount\neve,1.00\n");
+    desk.must("run");
+    assert_eq!(desk.text("totals.csv"), TOTALS);
+    desk.assert_no_draft();
+}
+
+#[test]
+fn a_run_whose_stdout_is_closed_commits_nothing() {
+    let desk = Desk::sums("closed");
+    desk.set(&format!("{INPUT}[output.Total]\nfile = 'totals.csv'\n"));
+    let (writer, reader) = std::os::unix::net::UnixStream::pair().unwrap();
+    reader.shutdown(std::net::Shutdown::Both).unwrap();
+    let stdout = std::os::fd::OwnedFd::from(writer);
+    let ran = Ran::of(
+        command(&["run"])
+            .current_dir(&desk.0)
+            .stdout(stdout)
+            .output()
+            .unwrap(),
+    );
+    assert_eq!(ran.code, 5, "{}", ran.err);
+    assert!(!desk.has("totals.csv"));
+}
+
+/// Runs the job under strace, which writes `calls.log`. Returns whether it has succeeded.
+pub(super) fn traced(desk: &Desk, option: &str) -> bool {
+    let mut strace = Command::new("strace");
+    strace.args(["-o", "calls.log", "-y", "-e", option, executable(), "run"]);
+    strace
+        .current_dir(&desk.0)
+        .output()
+        .expect("strace is installed")
+        .status
+        .success()
+}
+
+/// Runs the job, and returns options of strace that kill it or fail a call, for each call on its files from the first draft on.
+pub(super) fn faults(desk: &Desk) -> Vec<String> {
+    assert!(traced(desk, "trace=%file,%desc"));
+    let log = desk.text("calls.log");
+    let folder = desk.0.file_name().unwrap().to_str().unwrap();
+    let mut counts = BTreeMap::new();
+    let mut faults = Vec::new();
+    for (call, rest) in log.lines().filter_map(|line| line.split_once('(')) {
+        let number = counts
+            .entry(call)
+            .and_modify(|count| *count += 1)
+            .or_insert(1);
+        if rest.contains(".pasc-new") || !faults.is_empty() && rest.contains(folder) {
+            let effects = ["signal=KILL", "error=ENOSPC"];
+            faults.extend(effects.map(|effect| format!("inject={call}:{effect}:when={number}")));
+        }
+    }
+    assert!(faults.len() > 60, "{log}");
+    faults
+}
+
+#[test]
+#[ignore = "second tier: needs strace"]
+fn a_kill_or_an_error_at_any_call_leaves_each_result_old_or_whole() {
+    let desk = Desk::sums("interrupted");
+    desk.must("build main.pasc");
+    desk.write(
+        "pasc.toml",
+        desk.text("pasc.toml").replace("main.pasc", "main.pascb"),
+    );
+    let files = ["totals.csv", "out/count.jsonl"];
+    let old = ["who,amount\nold,1.00\n", "{\"rows\": 1}\n"];
+    let new = [TOTALS, "{\"rows\": 3}\n"];
+    desk.must("run");
+    let mut seen = std::collections::BTreeSet::new();
+    for fault in faults(&desk) {
+        files
+            .iter()
+            .zip(old)
+            .for_each(|(file, text)| desk.write(file, text));
+        let has_succeeded = traced(&desk, &fault);
+        let found = files.map(|file| desk.text(file));
+        for index in 0..2 {
+            assert!(
+                found[index] == new[index] || found[index] == old[index] && !has_succeeded,
+                "{fault}: {found:?}"
+            );
+        }
+        seen.insert(found);
+        desk.must("run");
+        assert_eq!(files.map(|file| desk.text(file)), new, "{fault}");
+        desk.assert_no_draft();
+    }
+    assert_eq!(
+        seen.len(),
+        3,
+        "the faults come before, between and after the renames"
+    );
+}
+
+#[test]
+#[ignore = "second tier: needs ptrace"]
+fn a_campaign_judges_the_files_in_a_scratch_folder() {
+    let desk = Desk::sums("campaign");
+    assert_has(
+        &desk.must("inject --level run --samples 100").err,
+        "no line was wrong",
+    );
+    assert!(!desk.has("totals.csv") && !desk.has("out"));
+}

@@ -1,0 +1,250 @@
+//! Works out what the arguments of `pasc run` ask for: which job, and whether its results may replace their files.
+
+use super::{RunArgs, recorded};
+use crate::project::may_be_trace;
+use crate::run::StatsForm;
+use pasc_console::exit::Failed;
+use pasc_host::config::ModeName;
+use pasc_job::file::{self, Changes, JobFile};
+use pasc_job::job::Job;
+use pasc_job::options::printing::Format;
+use pasc_job::options::words;
+use pasc_job::plan::{Delivery, Plan};
+use pasc_vm::Program;
+use std::path::{Path, PathBuf};
+
+/// A run with its arguments, and the job that they describe.
+pub(super) struct Request {
+    pub(super) args: RunArgs,
+    pub(super) job: Job,
+    /// Where the job comes from, if it has a file.
+    pub(super) origin: Option<(JobFile, Changes)>,
+}
+
+impl PartialEq for Request {
+    fn eq(&self, other: &Request) -> bool {
+        self.args == other.args && self.job == other.job
+    }
+}
+
+impl Request {
+    pub(super) fn new(args: &RunArgs) -> Result<Request, Failed> {
+        let mut args = args.clone();
+        args.options.recorded.schedule.skip_malformed |=
+            args.malformed.take().as_deref() == Some("skip");
+        let is_program = |file: &PathBuf| {
+            file.extension()
+                .is_some_and(|extension| extension == "pasc" || extension == "pascb")
+        };
+        if args.more.iter().any(is_program) {
+            return Err(Failed::usage(
+                "name one program, in front of the files to read; `--process ADDRESS=PROGRAM` adds another",
+            ));
+        }
+        let Some(path) = args.job_file() else {
+            let job = recorded::completed(args.without_job_file()?, args.expect.as_deref())?;
+            return Ok(Request::of_job(args, job));
+        };
+        if args.file.as_ref().is_some_and(is_program) {
+            return Err(Failed::usage(
+                "with `--job` or `--input`, the job file names the program; leave it out here",
+            ));
+        }
+        let first = args.file.iter().filter(|file| *file != path);
+        let changes = Changes {
+            test: None,
+            options: words::of(&args.options),
+            files: args.files(first.chain(&args.more))?,
+        };
+        Request::of_file(args.clone(), path, changes)
+    }
+
+    pub(super) fn of_job(args: RunArgs, job: Job) -> Request {
+        Request {
+            args,
+            job,
+            origin: None,
+        }
+    }
+
+    pub(super) fn of_file(args: RunArgs, path: &Path, changes: Changes) -> Result<Request, Failed> {
+        let no_job = |why: &str| {
+            Failed::usage(format!(
+                "{why}; name a program and its inputs, as in `PROGRAM --trace FILE`, or a job file with `--job FILE`"
+            ))
+        };
+        if path == Path::new(file::NAME) && path.symlink_metadata().is_err() {
+            return Err(no_job("there is no pasc.toml in this folder"));
+        }
+        let path = if path.is_dir() {
+            &path.join(file::NAME)
+        } else {
+            path
+        };
+        let Some(file) = JobFile::read(path)? else {
+            return Err(no_job(&format!("{} is a cluster file", path.display())));
+        };
+        let mut job = file.checked(&changes, Ok)?;
+        let given = &args.options;
+        if given.output.is_some() || given.print.checksums || !given.recorded.only.is_empty() {
+            job.outputs.clear();
+        }
+        if args.withholds_outputs() {
+            job.args.output = None;
+            job.args.print = Default::default();
+        }
+        if changes.test.is_some() {
+            job.args.protection = Default::default();
+        }
+        Ok(Request {
+            args,
+            job,
+            origin: Some((file, changes)),
+        })
+    }
+
+    /// `programs` are those of the job's processes.
+    pub(super) fn plan(
+        &self,
+        programs: &[Program],
+        mode: ModeName,
+        hash_key: Option<[u64; 2]>,
+    ) -> Result<Plan, Failed> {
+        let plan = |job: &Job| Plan::new(job, programs, mode, hash_key);
+        plan(&self.job).map_err(|failed| match &self.origin {
+            Some((file, changes)) => file
+                .checked(changes, |job| plan(&job))
+                .err()
+                .unwrap_or(failed),
+            None => failed,
+        })
+    }
+
+    pub(super) fn delivery(&self) -> Delivery {
+        if self.args.withholds_outputs() {
+            Delivery::Withhold
+        } else if self.args.may_commit() && self.job.args.protection.mode.len() <= 1 {
+            Delivery::Commit
+        } else {
+            Delivery::Print
+        }
+    }
+
+    pub(super) fn conflict(&self) -> Option<&'static str> {
+        let args = &self.args;
+        let options = &self.job.args;
+        let protection = &options.protection;
+        let given = &args.options.print;
+        let is_csv = options.output == Some(Format::Csv);
+        let has_results = !self.job.outputs.is_empty();
+        let is_for_people = is_csv || options.output == Some(Format::Bodies) || has_results;
+        let prints_more = args.options.output.unwrap_or_default() != Format::Jsonl
+            || given.checksums
+            || args.state.is_some()
+            || args.stats.is_some()
+            || args.coverage.is_wanted();
+        let is_plain = protection
+            .modes()
+            .iter()
+            .all(|mode| *mode == ModeName::Plain);
+        Some(if is_plain && (protection.repair || protection.two_cores) {
+            "`--repair` and `--two-cores` need two copies, and `--mode plain` has one"
+        } else if args.accept && protection.mode.len() > 1 {
+            "`--accept` takes one `--mode`"
+        } else if is_csv && (args.state.is_some() || args.stats == Some(StatsForm::Json)) {
+            "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`"
+        } else if args.inspect.is_given() && (args.accept || args.compare || prints_more) {
+            "`--explain` and `--changes` print only their answer; leave out `--accept`, `--compare`, and the options that choose or add output"
+        } else if options.print.checksums && protection.mode.len() > 1 {
+            "`--checksums` takes one `--mode`"
+        } else if options.print.checksums && args.coverage.uses_stdout() {
+            "`--checksums` cannot cover `--lcov -`; write the coverage to a file"
+        } else if given.no_escape && !is_csv && !has_results {
+            "`--no-escape` needs `--output csv`"
+        } else if given.durations.is_some() && !is_for_people {
+            "`--durations` needs `--output bodies` or `--output csv`"
+        } else if !given.places.is_empty() && !is_for_people {
+            "`--places` needs `--output bodies` or `--output csv`"
+        } else {
+            return None;
+        })
+    }
+}
+
+impl RunArgs {
+    /// The job file, if the command runs a job. After `--trace *.csv`, the second file stands where a program would.
+    fn job_file(&self) -> Option<&Path> {
+        let usual = Path::new(file::NAME);
+        let has_job = || matches!(JobFile::read(usual), Ok(Some(_)));
+        match &self.file {
+            _ if self.choice.job.is_some() => self.choice.job.as_deref(),
+            Some(file) if file::is_job_name(file) => Some(file),
+            _ if !self.choice.input.is_empty() => Some(usual),
+            Some(file) if may_be_trace(file) && has_job() => Some(usual),
+            None if self.options.recorded.process.is_empty() => Some(usual),
+            _ => None,
+        }
+    }
+
+    /// The files to read, each after the name of its input, if it has one. `further` are the files without an option.
+    fn files<'a>(
+        &self,
+        further: impl Iterator<Item = &'a PathBuf>,
+    ) -> Result<Vec<(Option<String>, PathBuf)>, Failed> {
+        let mut files = Vec::from_iter(self.trace.iter().map(|file| (None, file.clone())));
+        let named = self.choice.input.iter();
+        files.extend(named.map(|(name, file)| (Some(name.clone()), file.into())));
+        let options = files.len();
+        let name = files.last().and_then(|(name, _)| name.clone());
+        files.extend(further.map(|file| (name.clone(), file.clone())));
+        if options > 1 && files.len() > options {
+            return Err(Failed::usage(
+                "the order of the files is unclear; put them all after one `--trace`, or give each its own",
+            ));
+        }
+        Ok(files)
+    }
+
+    fn without_job_file(&self) -> Result<Job, Failed> {
+        if self.trace.is_empty() {
+            return Err(Failed::usage(
+                "name the inputs with `--trace FILE`, or leave out the program to run the job in pasc.toml",
+            ));
+        }
+        let files = self
+            .files(self.more.iter())?
+            .into_iter()
+            .map(|(_, file)| file);
+        Ok(Job::of_options(
+            self.file.clone(),
+            files.collect(),
+            self.options.clone(),
+        ))
+    }
+
+    fn withholds_outputs(&self) -> bool {
+        self.expect.is_some() || self.inspect.is_given()
+    }
+
+    /// Whether all options are on the list of those that a real run may have. Any new option therefore makes a dry run.
+    fn may_commit(&self) -> bool {
+        let mut listed = RunArgs {
+            file: self.file.clone(),
+            more: self.more.clone(),
+            trace: self.trace.clone(),
+            choice: self.choice.clone(),
+            stats: self.stats,
+            scratch: self.scratch.clone(),
+            ..RunArgs::default()
+        };
+        listed.options.protection = self.options.protection.clone();
+        let given = &self.options.recorded;
+        let kept = &mut listed.options.recorded;
+        kept.program.param = given.program.param.clone();
+        kept.program.limit = given.program.limit.clone();
+        kept.allow = given.allow.clone();
+        kept.strict = given.strict;
+        kept.schedule.skip_malformed = given.schedule.skip_malformed;
+        listed == *self
+    }
+}
