@@ -182,6 +182,25 @@ pub(crate) fn split_words(line: &str) -> Vec<String> {
         .collect()
 }
 
+/// The names of the examples that have a file of this name.
+pub(crate) fn examples_with(file: &str) -> Vec<String> {
+    let entries = root()
+        .join("examples")
+        .read_dir()
+        .expect("there are examples");
+    let names = entries.map(|entry| {
+        entry
+            .expect("an entry")
+            .file_name()
+            .into_string()
+            .expect("text")
+    });
+    let mut names = Vec::from_iter(names.filter(|name| root().join(in_home(name, file)).is_file()));
+    names.sort();
+    assert!(names.len() >= 12, "{names:?}");
+    names
+}
+
 /// The folder of an example or a server. Those of the servers in `examples/` hold only links, which a checkout may lack.
 pub(crate) fn home(name: &str) -> String {
     let is_server = root().join("servers").join(name).is_dir();

@@ -1,24 +1,14 @@
 //! Every example runs with its trace alone and sends what it says, byte for byte, in every mode and
 //! from its built program too.
 
-use crate::common::{MODES, content, folder, in_home, pasc, program_of, root, text};
+mod jobs;
+
+use crate::common::{MODES, content, examples_with, folder, in_home, pasc, program_of, text};
 use pasc_lang::SourceFile;
 
-/// The names of the examples' folders.
+/// The examples that have a trace in pasc's own format.
 fn examples() -> Vec<String> {
-    let folders = std::fs::read_dir(root().join("examples")).expect("there are examples");
-    let mut names: Vec<String> = folders
-        .map(|entry| {
-            entry
-                .expect("the folder is read")
-                .file_name()
-                .into_string()
-                .expect("text")
-        })
-        .collect();
-    names.sort();
-    assert!(names.len() >= 2, "{names:?}");
-    names
+    examples_with("trace.jsonl")
 }
 
 /// The text of an example's main file and of its modules.
@@ -148,16 +138,13 @@ fn assert_passes_its_tests(name: &str) {
     let ran = pasc(&["test", &program_of(name)]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(!ran.summary().starts_with("0 tests"), "{}", ran.err);
-    assert!(ran.summary().ends_with(", 0 failed"), "{}", ran.err);
+    assert!(ran.summary().contains(", 0 failed"), "{}", ran.err);
 }
 
+/// `jobs.rs` runs the tests of the examples, and `servers/simulated.rs` those of ZooKeeper.
 #[test]
-fn tests_inside_of_the_examples_pass() {
-    // `servers/simulated.rs` runs ZooKeeper's tests, and the next test runs SimpleKV's.
-    let is_large = |name: &String| name == "zookeeper" || name == "simplekv";
-    for name in examples().iter().filter(|name| !is_large(name)) {
-        assert_passes_its_tests(name);
-    }
+fn tests_inside_of_paxos_pass() {
+    assert_passes_its_tests("paxos");
 }
 
 #[test]

@@ -13,12 +13,7 @@ use pasc_vm::{Program, timer};
 
 /// The names of the examples that have a program and a trace.
 fn examples() -> Vec<String> {
-    let folders = std::fs::read_dir(root().join("examples")).expect("there are examples");
-    let names = folders.map(|entry| entry.expect("an entry").file_name().into_string());
-    let mut names: Vec<String> = names.map(|name| name.expect("text")).collect();
-    names.sort();
-    assert!(names.len() >= 2);
-    names
+    crate::common::examples_with("trace.jsonl")
 }
 
 /// The files that an example uses, and those that they use.

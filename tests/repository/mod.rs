@@ -197,12 +197,13 @@ fn every_example_has_all_its_files() {
     for entry in std::fs::read_dir(root().join("examples")).unwrap() {
         let folder: PathBuf = entry.unwrap().path();
         let name = folder.file_name().unwrap().to_str().unwrap().to_owned();
-        for file in [
-            &format!("{name}.pasc"),
-            "trace.jsonl",
-            "expected.jsonl",
-            "README.md",
-        ] {
+        let is_server = root().join("servers").join(&name).exists();
+        let own = if is_server {
+            ["trace.jsonl", "expected.jsonl"]
+        } else {
+            ["pasc.toml", &format!("{name}.pasc.listing")]
+        };
+        for file in [&format!("{name}.pasc"), "README.md", own[0], own[1]] {
             assert!(
                 folder.join(file).is_file(),
                 "examples/{name}/{file} is missing"

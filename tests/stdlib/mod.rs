@@ -41,7 +41,7 @@ fn the_tests_of_every_module_pass() {
 #[test]
 fn the_reference_is_up_to_date() {
     let page = reference(&modules());
-    if std::env::var_os("PASC_ACCEPT").is_some_and(|value| !value.is_empty()) {
+    if std::env::var_os("PASC_ACCEPT").is_some_and(|value| value == "1") {
         std::fs::write(root().join(PAGE), &page).expect("the page can be written");
     }
     let saved = crate::common::content(PAGE);

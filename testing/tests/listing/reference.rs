@@ -9,7 +9,7 @@ const REGENERATE: &str = "PASC_ACCEPT=1 cargo test -p pasc-testing --test listin
 #[test]
 fn the_reference_is_up_to_date() {
     let page = reference::page();
-    if std::env::var_os("PASC_ACCEPT").is_some_and(|value| !value.is_empty()) {
+    if std::env::var_os("PASC_ACCEPT").is_some_and(|value| value == "1") {
         std::fs::write(path(PAGE), &page).unwrap();
     }
     let saved = content(PAGE);
