@@ -71,6 +71,9 @@ const cases = [
   ["xs[1..=2]", "keyword.operator", "..="],
   ['"{a:*>+8,.2} {b:04x} {P { x: y }:?}"', "constant.other.format", ":*>+8,.2 :04x :?"],
   ['"{prices["a b"]} c" + d', "variable", "prices d"],
+  ["set t at now; set at(at) at at + 1s", "keyword.control", "set at set at"],
+  ["let at = f(at) + at\nif at in 1..=2 { return at - 1 }", "keyword.control", "if return"],
+  ['"{if n == 1 {"a b"} else { "c" }} d" + e', "variable", "n e"],
   ["record R big_endian { a: f32 }", "support.type", "f32"],
 ];
 

@@ -91,7 +91,7 @@ impl<'a> Checker<'a> {
             );
         };
         let kind = ExprKind::Call(called.function, called.arguments);
-        Some(Expr::new(kind, ty, span))
+        self.value_with_entries(Expr::new(kind, ty, span))
     }
 
     /// A method that is a function of the prelude.

@@ -88,6 +88,9 @@ impl Checker<'_> {
             ast::ExprKind::Text(text) if hint == Some(basic.address) => {
                 return self.address(text, span);
             }
+            ast::ExprKind::Text(text) if hint.is_some_and(|ty| self.is_date(ty)) => {
+                return self.date_literal(text, span);
+            }
             ast::ExprKind::Text(text) => (ExprKind::Blob(text.clone().into_bytes()), basic.text),
             ast::ExprKind::Bytes(bytes) => (ExprKind::Blob(bytes.clone()), basic.bytes),
             ast::ExprKind::Name(name) if name == "none" => return self.none(hint, span),
@@ -166,7 +169,8 @@ impl Checker<'_> {
                         .hint("declare a `fn`, and pass its name"),
                 );
             }
-            ast::ExprKind::Error => return None,
+            // The grammar allows a range only after `in`, which takes it apart.
+            ast::ExprKind::Range(..) | ast::ExprKind::Error => return None,
         };
         Some(Expr::new(kind, ty, span))
     }
@@ -315,7 +319,8 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<Expr> {
         let int = self.names.basic.int;
-        let base = self.expr(base, hint.filter(|ty| *ty != self.names.basic.address));
+        let hint = hint.filter(|ty| *ty != self.names.basic.address && !self.is_date(*ty));
+        let base = self.expr(base, hint);
         let from = match from {
             Some(from) => self.expr_of(from, int),
             None => Some(self.number(0, span)),

@@ -204,7 +204,10 @@ impl<'a> Checker<'a> {
         sketch
     }
 
-    fn common_sketch<'e>(&mut self, values: impl IntoIterator<Item = &'e ast::Expr>) -> Sketch {
+    pub(super) fn common_sketch<'e>(
+        &mut self,
+        values: impl IntoIterator<Item = &'e ast::Expr>,
+    ) -> Sketch {
         let mut common = Sketch::Unknown;
         for value in values {
             if !matches!(common, Sketch::Known(_)) {
@@ -250,7 +253,10 @@ impl<'a> Checker<'a> {
             {
                 self.checked_sketch(expr)
             }
-            ExprKind::Binary(_, left, right) => self.common_sketch([&**left, &**right]),
+            ExprKind::Binary(_, left, right) => match self.common_sketch([&**left, &**right]) {
+                Sketch::Known(ty) if self.is_date(ty) => Sketch::Known(self.names.basic.duration),
+                common => common,
+            },
             ExprKind::ListComprehension(item, clause) => {
                 self.clauses(clause);
                 Form::List.with([self.sketch(item)])
@@ -443,7 +449,7 @@ impl<'a> Checker<'a> {
             (List, "get_or", [_, default]) => List.with([self.sketch(default).merge(result)]),
             (List, "get" | "first" | "last" | "min" | "max" | "find", _) => List.with([found]),
             (List, "sum", _) => List.with([result]),
-            (List, "sorted" | "reversed" | "to_set" | "filter", _) => List.with([element]),
+            (List, "sorted" | "reversed" | "to_set" | "filter" | "take", _) => List.with([element]),
             (Set | Braces, "contains", [item]) => Set.with([self.sketch(item)]),
             (Set | Braces, "sorted" | "to_list", _) => Set.with([element]),
             (Set | Braces, "is_subset", [other]) => self.sketch(other),

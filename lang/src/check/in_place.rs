@@ -9,7 +9,6 @@ use super::call::Given;
 use super::checker::Checker;
 use super::method_table::Receiver;
 use super::pattern::lets;
-use super::place::is_variable;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
@@ -61,7 +60,7 @@ impl Checker<'_> {
             return self.misplaced_var(pattern.span);
         };
         let collection = self.changeable_subject(source, before)?;
-        if !is_variable(source) {
+        if !self.is_variable(source) {
             let message = "this is a copy, so the loop's changes would be lost";
             let hint = "loop over the variable itself: `for var x in xs { … }`, or `for _, var v in m { … }` for a map's values";
             return self

@@ -5,6 +5,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::{Given, count_error};
 use super::checker::Checker;
+use super::entry::after;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
 use crate::diagnostics::{Diagnostic, codes, phrases};
@@ -60,6 +61,10 @@ impl Checker<'_> {
         {
             self.unknown_in_module(prefix, module, name);
             return None;
+        }
+        if self.is_entry(base, name) {
+            let place = self.entry(base, name, arguments, span)?;
+            return self.entry_value(place);
         }
         if let Some(place) = self.changed_place(base, name) {
             return self.changing_value(place?, name, arguments, span);
@@ -295,7 +300,7 @@ impl Checker<'_> {
             // What the method gives tells something of it.
             self.scope.locals[local.0].used = true;
         }
-        Some(Expr::new(kind, ty, span))
+        self.value_with_entries(Expr::new(kind, ty, span))
     }
 
     /// `pop` or `pop_front`, by the function of the prelude that has this suffix.
@@ -341,6 +346,9 @@ impl Checker<'_> {
         arguments: &[ast::Expr],
         span: Span,
     ) -> Option<Option<StatementKind>> {
+        if self.is_entry(base, name) {
+            return Some(self.entry_statement(base, name, arguments, span));
+        }
         let known = [
             "push",
             "push_front",
@@ -414,19 +422,16 @@ impl Checker<'_> {
             ("insert", Receiver::Map(key_ty, value_ty)) => {
                 let [key, value] = self.arguments(name, arguments)?;
                 let (key, value) = (self.expr_of(key, key_ty), self.expr_of(value, value_ty));
+                let (mut key, mut value) = (key?, value?);
+                let statements =
+                    self.add_missing_keys(vec![&mut key, &mut value], vec![&mut place])?;
                 let container = place.ty;
-                place.path.push(PathStep::Index {
-                    container,
-                    key: key?,
-                });
+                place.path.push(PathStep::Index { container, key });
                 let place = Place {
                     ty: value_ty,
                     ..place
                 };
-                return Some(StatementKind::Put {
-                    place,
-                    value: value?,
-                });
+                return Some(after(statements, StatementKind::Put { place, value }, span));
             }
             ("insert", _) => {
                 // Of a set, whose value is dropped.
@@ -462,7 +467,7 @@ impl Checker<'_> {
         Some(StatementKind::Change { place, change })
     }
 
-    fn unknown_method<T>(&mut self, ty: TypeId, name: &ast::Name) -> Option<T> {
+    pub(super) fn unknown_method<T>(&mut self, ty: TypeId, name: &ast::Name) -> Option<T> {
         let known = self.receiver(ty).method_names();
         let function = self.names.function(&self.functions.module, &name.text);
         let call = function.map(|_| {

@@ -5,6 +5,8 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
+use super::dates::MOVE_A_DATE;
+use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
@@ -104,6 +106,9 @@ impl Checker<'_> {
 
     /// `left in right`
     fn contains(&mut self, left: &ast::Expr, right: &ast::Expr, span: Span) -> Option<ExprKind> {
+        if let ast::ExprKind::Range(from, to, is_inclusive) = &right.kind {
+            return Some(self.in_range([left, from, to], *is_inclusive, span)?.kind);
+        }
         let hint = self.searched_type(right, left);
         let Some(right) = self.expr(right, hint) else {
             self.expr(left, None);
@@ -144,6 +149,64 @@ impl Checker<'_> {
         }
     }
 
+    /// `value in from..to`. Each of the three is computed once, in this order.
+    fn in_range(
+        &mut self,
+        operands: [&ast::Expr; 3],
+        is_inclusive: bool,
+        span: Span,
+    ) -> Option<Expr> {
+        let [mut value, mut from, mut to] = self.range_operands(operands)?;
+        if !self.has_ranges(value.ty) {
+            let hint =
+                "a range holds numbers, durations, dates or text; compare other values with `<=`";
+            self.bad_operand(BinaryOperator::In, value.ty, span, hint);
+            return None;
+        }
+        // A constant has no effects, and no variables either.
+        let before = if self.scope.region == Region::Constant {
+            Vec::new()
+        } else {
+            self.computed_first("value", vec![&mut value, &mut from, &mut to])?
+        };
+        let upper = if is_inclusive {
+            Comparison::LessEqual
+        } else {
+            Comparison::Less
+        };
+        let bool = self.names.basic.bool;
+        let compare = |comparison, bound: Expr| {
+            let kind = ExprKind::Compare(comparison, value.clone().into(), bound.into());
+            Expr::new(kind, bool, span).into()
+        };
+        let kind = ExprKind::And(compare(Comparison::GreaterEqual, from), compare(upper, to));
+        Some(Expr::new(kind, bool, span).after(before, span))
+    }
+
+    /// A value and the bounds of a range, which all have one type.
+    pub(super) fn range_operands(&mut self, operands: [&ast::Expr; 3]) -> Option<[Expr; 3]> {
+        let [value, from, to] = operands;
+        let hint = if self.is_flexible(value) {
+            let common = self.common_sketch(operands);
+            self.default_type(&common)
+        } else {
+            None
+        };
+        let Some(value) = self.expr(value, hint) else {
+            self.find_errors([from, to]);
+            return None;
+        };
+        let from = self.expr_of(from, value.ty);
+        let to = self.expr_of(to, value.ty);
+        Some([value, from?, to?])
+    }
+
+    /// Whether values of this type can be the bounds of a range, after `in` or in a pattern.
+    pub(super) fn has_ranges(&self, ty: TypeId) -> bool {
+        let basic = self.names.basic;
+        self.is_number(ty) || self.is_date(ty) || [basic.duration, basic.text].contains(&ty)
+    }
+
     /// `+` and its like.
     fn calculation(
         &mut self,
@@ -176,8 +239,16 @@ impl Checker<'_> {
             };
             (left, right, ty)
         } else {
+            let hint = if operator == Op::Sub {
+                self.subtracted_type(right, hint)
+            } else {
+                hint
+            };
             let (left, right) = self.operands(left, right, hint)?;
             let ty = left.ty;
+            if operator == Op::Sub && self.is_date(ty) {
+                return self.date_difference(left, right, span);
+            }
             (left, right, ty)
         };
         if self.is_decimal(ty) {
@@ -380,9 +451,7 @@ impl Checker<'_> {
                 Some(Type::Set { .. } | Type::OrderedSet { .. }) => {
                     "add an element with `.insert(x)`, or join two sets with `a.union(b)`"
                 }
-                Some(Type::Record { name, .. }) if name == "Date" => {
-                    "use `date.add_days`, `add_months` or `days_between`"
-                }
+                _ if self.is_date(ty) => MOVE_A_DATE,
                 _ => {
                     "arithmetic works on numbers and durations; `+` also joins text, bytes and lists"
                 }

@@ -267,9 +267,9 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<Shape> {
         let (ty, basic) = (part.ty(), self.names.basic);
-        if !self.is_number(ty) && ![basic.duration, basic.text].contains(&ty) {
+        if !self.has_ranges(ty) {
             let message = format!(
-                "a range matches numbers, durations and text, but the value is `{}`",
+                "a range matches numbers, durations, dates and text, but the value is `{}`",
                 self.type_name(ty)
             );
             return self.reject(Diagnostic::new(&codes::BAD_PATTERN, span, message));

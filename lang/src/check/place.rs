@@ -46,6 +46,9 @@ impl Checker<'_> {
                 place.path.push(PathStep::Index { container, key });
                 Some(self.extended(place, ty, expr.span))
             }
+            ast::ExprKind::Method(base, name, arguments) if self.is_entry(base, name) => {
+                self.entry(base, name, arguments, expr.span)
+            }
             ast::ExprKind::Error => None,
             _ => {
                 let mut hint = "store the value in a `var` first";
@@ -72,7 +75,7 @@ impl Checker<'_> {
     }
 
     /// A place that got a further step, with the type and span that it has now.
-    fn extended(&mut self, place: Place, ty: TypeId, span: Span) -> Place {
+    pub(super) fn extended(&mut self, place: Place, ty: TypeId, span: Span) -> Place {
         if let Some(&alias) = self.scope.alias_uses.get(&place.span) {
             self.scope.alias_uses.insert(span, alias);
         }
@@ -163,7 +166,7 @@ impl Checker<'_> {
         subject: &ast::Expr,
         before: &mut Vec<(LocalId, Expr)>,
     ) -> Option<Alias> {
-        if !is_variable(subject) {
+        if !self.is_variable(subject) {
             let value = self.expr(subject, None)?;
             let ty = value.ty;
             let local = self.declare_hidden("subject", ty, subject.span)?;
@@ -183,12 +186,21 @@ impl Checker<'_> {
     /// A place that can be read and changed several times, because its keys are computed `before`.
     pub(super) fn fixed_place(
         &mut self,
-        place: Place,
+        mut place: Place,
         before: &mut Vec<(LocalId, Expr)>,
     ) -> Option<Alias> {
-        match place.root {
-            Root::Local(local) => self.scope.locals[local.0].used = true,
-            Root::State(_) => self.scope.effects.reads = true,
+        self.note_read(place.root);
+        for statement in self.add_missing_keys(Vec::new(), vec![&mut place])? {
+            if let StatementKind::Let { local, value } = statement.kind {
+                before.push((local, value));
+                continue;
+            }
+            // Only variables come before a pattern, so one of them adds the key.
+            self.scope.unstable.push(place.root);
+            let value = self
+                .number(0, place.span)
+                .after(vec![statement], place.span);
+            before.push((self.declare_hidden("entry", value.ty, place.span)?, value));
         }
         let mut path = Vec::new();
         for step in place.path {
@@ -215,6 +227,13 @@ impl Checker<'_> {
         })
     }
 
+    pub(super) fn note_read(&mut self, root: Root) {
+        match root {
+            Root::Local(local) => self.scope.locals[local.0].used = true,
+            Root::State(_) => self.scope.effects.reads = true,
+        }
+    }
+
     /// Notes a call, which may change these roots.
     pub(super) fn note_call(&mut self, callee: FunctionId, changed: Vec<(Root, Span)>, span: Span) {
         self.scope.calls.push(CallSite {
@@ -231,13 +250,14 @@ impl Checker<'_> {
         self.scope.alias_uses.insert(span, local);
         Some(self.scope.locals[local.0].alias.as_ref()?.alias.clone())
     }
-}
 
-/// Whether the expression is written like a variable or a part of one.
-pub(super) fn is_variable(expr: &ast::Expr) -> bool {
-    match &expr.kind {
-        ast::ExprKind::Name(_) => true,
-        ast::ExprKind::Field(base, _) | ast::ExprKind::Index(base, _) => is_variable(base),
-        _ => false,
+    /// Whether the expression is written like a variable or a part of one.
+    pub(super) fn is_variable(&self, expr: &ast::Expr) -> bool {
+        match &expr.kind {
+            ast::ExprKind::Name(_) => true,
+            ast::ExprKind::Field(base, _) | ast::ExprKind::Index(base, _) => self.is_variable(base),
+            ast::ExprKind::Method(base, name, _) => self.is_entry(base, name),
+            _ => false,
+        }
     }
 }

@@ -9,7 +9,7 @@ use super::dropped::{Actions, Dropped};
 use super::sketch::Sketch;
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::{Block, Effects, FunctionId, LocalId, MAX_REGISTERS, Root};
+use crate::typed::{Block, Effects, Expr, FunctionId, LocalId, MAX_REGISTERS, Root};
 
 /// The kind of code that is being checked, which decides what it may do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -134,6 +134,8 @@ pub(super) struct Scope {
     pub(super) effects: Effects,
     /// Where `var` names from patterns are used, alone or as the start of a place.
     pub(super) alias_uses: BTreeMap<Span, LocalId>,
+    /// The defaults of the entries whose places are being checked, by the span of their keys.
+    pub(super) entry_defaults: BTreeMap<Span, Expr>,
     /// The sketches of expressions that were needed so far.
     pub(super) sketches: BTreeMap<Span, Sketch>,
     /// The statements without errors of the last block that had some.
@@ -170,6 +172,7 @@ impl Scope {
             replacing_method: None,
             effects: Effects::default(),
             alias_uses: BTreeMap::new(),
+            entry_defaults: BTreeMap::new(),
             sketches: BTreeMap::new(),
             remains: None,
             rejected: Vec::new(),

@@ -16,7 +16,7 @@ pub(super) enum Sketch {
     Failed,
     /// Values that should have the same type do not.
     Conflict,
-    /// A text, or an address.
+    /// A text, an address or a `Date`.
     Text,
     /// A literal such as `2`: an `int`, a `float` or a `Decimal`.
     Number,
@@ -109,7 +109,9 @@ impl Checker<'_> {
             return first.merge(second);
         };
         let fits = match (&first, self.types().get(ty)) {
-            (Sketch::Text, ty) => matches!(ty, Some(Type::Text | Type::Address)),
+            (Sketch::Text, found) => {
+                matches!(found, Some(Type::Text | Type::Address)) || self.is_date(ty)
+            }
             (Sketch::Number, _) if !self.is_number(ty) => {
                 return Sketch::Known(self.names.basic.int);
             }

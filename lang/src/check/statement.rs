@@ -6,6 +6,7 @@ use pasc_vm::types::{Type, TypeId};
 use super::alias::{has_alias, is_lookup};
 use super::block::ends_with;
 use super::branch::Asked;
+use super::call::Given;
 use super::checker::Checker;
 use super::dropped::MOVE_THE_MINUS;
 use super::order::jumps;
@@ -99,17 +100,13 @@ impl Checker<'_> {
                     message: message?,
                 }
             }
-            ast::StatementKind::SetTimer { timer, delay } => {
-                let may = self.may_act(span, "set a timer");
-                let timer = self.timer_and_key(timer);
-                let delay = self.expr_of(delay, self.names.basic.duration);
-                let (timer, key) = timer?;
-                self.note_timer(timer);
-                let delay = delay?;
-                if !may {
-                    return None;
+            ast::StatementKind::SetTimer { timer, delay } => self.set_timer(timer, delay, span)?,
+            ast::StatementKind::SetTimerAt { timer, time } => {
+                let mut kind = self.set_timer(timer, time, span)?;
+                if let StatementKind::SetTimer { delay, .. } = &mut kind {
+                    *delay = self.time_until(delay.clone())?;
                 }
-                StatementKind::SetTimer { timer, key, delay }
+                kind
             }
             ast::StatementKind::CancelTimer(timer) => {
                 let may = self.may_act(span, "cancel a timer");
@@ -124,8 +121,36 @@ impl Checker<'_> {
             ast::StatementKind::Assert(condition) => self.assertion(condition)?,
             ast::StatementKind::Error => return None,
         };
+        let kind = self.statement_with_entries(kind, span)?;
         out.push(Statement { kind, span });
         Some(())
+    }
+
+    fn set_timer(
+        &mut self,
+        timer: &ast::TimerName,
+        delay: &ast::Expr,
+        span: Span,
+    ) -> Option<StatementKind> {
+        let may = self.may_act(span, "set a timer");
+        let timer = self.timer_and_key(timer);
+        let delay = self.expr_of(delay, self.names.basic.duration);
+        let (timer, key) = timer?;
+        self.note_timer(timer);
+        let delay = delay?;
+        if !may {
+            return None;
+        }
+        Some(StatementKind::SetTimer { timer, key, delay })
+    }
+
+    /// The delay from `now` until a time; zero if the time has passed.
+    fn time_until(&mut self, time: Expr) -> Option<Expr> {
+        let span = time.span;
+        self.scope.effects.time = true;
+        let now = Expr::new(ExprKind::Now, time.ty, span);
+        let given = vec![Given::Value(time), Given::Value(now)];
+        self.library_value(PRELUDE, "time_until", given, span)
     }
 
     /// A loop as long as the arm's condition holds.
@@ -351,7 +376,9 @@ impl Checker<'_> {
             Some(operator) => {
                 let operator = self.arithmetic(operator, place.ty, span)?;
                 let value = value?;
-                if matches!(operator, Arithmetic::JoinLists(_)) && !is_pushed(&place, &value) {
+                if matches!(operator, Arithmetic::JoinLists(_))
+                    && (self.has_entry(&place) || !is_pushed(&place, &value))
+                {
                     // What the list already holds stays where it is.
                     return self.updating_call(PRELUDE, "list_extend", place, value, span);
                 }
@@ -392,6 +419,9 @@ impl Checker<'_> {
                 let last = unstable.iter().rposition(|root| *root == place.root);
                 unstable.remove(last.unwrap_or(0));
             }
+            return Some(StatementKind::Expr(typed));
+        }
+        if is_change_of_entry(&typed) {
             return Some(StatementKind::Expr(typed));
         }
         self.unused_value(value, typed.ty);
@@ -455,6 +485,17 @@ impl Checker<'_> {
         let message = format!("`{word}` outside a loop");
         self.reject(Diagnostic::new(&codes::OUTSIDE_LOOP, span, message))
     }
+}
+
+/// Whether an expression adds missing keys, and then calls a method that changes the place.
+fn is_change_of_entry(expr: &Expr) -> bool {
+    let ExprKind::Block(block) = &expr.kind else {
+        return false;
+    };
+    matches!(
+        block.value.as_ref().map(|value| &value.kind),
+        Some(ExprKind::Remove(..) | ExprKind::Insert(..) | ExprKind::Take(..))
+    )
 }
 
 /// How many new elements `+=` puts at the end of a list one by one; more are gone over by a loop.

@@ -93,7 +93,7 @@ impl Checker<'_> {
             _ if self.is_decimal(ty) => {
                 return self.decimal_call("to_text", vec![value, self.number(0, span)], span);
             }
-            _ if self.names.library_type(DATE, "Date") == Some(ty) => {
+            _ if self.is_date(ty) => {
                 return self.library_value(DATE, "_shown", vec![Given::Value(value)], span);
             }
             Type::Int => return Some(self.native_expr(Native::IntToText, vec![value], span)),

@@ -35,8 +35,8 @@ pub struct Tree {
 }
 
 impl Trees {
-    /// The type of a number literal. An `int` directly after a minus sign has none.
-    pub fn type_of_number(&self, expr: &ast::Expr) -> Option<&Type> {
+    /// The type of a number or text literal. An `int` directly after a minus sign has none.
+    pub fn type_of_literal(&self, expr: &ast::Expr) -> Option<&Type> {
         self.types.get(&(expr.span.start, expr.span.end))
     }
 
@@ -86,6 +86,7 @@ impl Checker<'_> {
             | ExprKind::MapComprehension(..)
             | ExprKind::Int(_)
             | ExprKind::Float(..)
+            | ExprKind::Text(_)
             | ExprKind::Call(..)
             | ExprKind::Method(..)
             | ExprKind::Quantifier(..) = expr.kind

@@ -38,6 +38,7 @@ pub(crate) fn resolve<'a>(modules: &[Module<'a>]) -> Names<'a> {
         names.messages[number].record = names.record_at(index, 0);
     }
     names.decimal = names.library_type(DECIMAL, "Decimal");
+    names.date = names.library_type(DATE, "Date");
     for module in modules {
         names.functions(module);
         names.constants(module);

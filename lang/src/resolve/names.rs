@@ -202,6 +202,8 @@ pub(crate) struct Names<'a> {
     pub(crate) basic: Basic,
     /// `Decimal`, if the program uses `std.decimal`.
     pub(crate) decimal: Option<TypeId>,
+    /// `Date`, if the program uses `std.date`.
+    pub(crate) date: Option<TypeId>,
     /// The names in `records` that are aliases.
     pub(super) aliases: Vec<&'a str>,
     pub(super) records: IndexMap<&'a str, (Record<'a>, Span)>,
@@ -244,6 +246,7 @@ impl<'a> Names<'a> {
             types,
             basic,
             decimal: None,
+            date: None,
             aliases: Vec::new(),
             records: IndexMap::new(),
             generic: IndexMap::new(),

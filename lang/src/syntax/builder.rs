@@ -454,7 +454,10 @@ fn statement_height(kind: &StatementKind) -> u32 {
         StatementKind::Send { to, message } | StatementKind::Broadcast { to, message } => {
             to.depth.max(message.depth)
         }
-        StatementKind::SetTimer { timer, delay } => height_of(timer.key.as_ref()).max(delay.depth),
+        StatementKind::SetTimer { timer, delay: time }
+        | StatementKind::SetTimerAt { timer, time } => {
+            height_of(timer.key.as_ref()).max(time.depth)
+        }
         StatementKind::CancelTimer(timer) => height_of(timer.key.as_ref()),
         StatementKind::Break | StatementKind::Continue | StatementKind::Error => 0,
     }
@@ -482,7 +485,9 @@ fn expr_height(kind: &ExprKind) -> u32 {
             .max(highest(arguments.iter().map(|value| value.depth))),
         ExprKind::Quantifier(_, body, clause) => body.depth.max(clause_height(clause)),
         ExprKind::Unary(_, operand) => operand.depth,
-        ExprKind::Binary(_, left, right) => left.depth.max(right.depth),
+        ExprKind::Binary(_, left, right) | ExprKind::Range(left, right, _) => {
+            left.depth.max(right.depth)
+        }
         ExprKind::Literal(literal) => literal.depth,
         ExprKind::Update(_, base, fields) => {
             highest(fields.iter().map(|(_, value)| value.depth)).max(base.depth)

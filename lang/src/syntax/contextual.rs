@@ -1,5 +1,5 @@
-//! Tells the statements `attempt` and `fail`, the declarations `migration`, `type` and `reliable mailbox`, and the steps of tests from names
-//! that are spelt the same.
+//! Tells the statements `attempt` and `fail`, the declarations `migration`, `type` and `reliable mailbox`, the `at` of a timer, and the steps
+//! of tests from names that are spelt the same.
 //!
 //! The grammar does this for other words, but here the next token is not enough: `fail` alone is a statement inside an
 //! attempt, and the value of a variable outside. So the words are turned into names before the parser sees them.
@@ -113,17 +113,48 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
         } else if may_begin_step {
             level.opens_steps = level.has_steps && matches!(token, Token::If | Token::For);
         }
+        if token == Token::Set
+            && matches!(
+                before,
+                Token::LeftBrace | Token::Separator | Token::FatArrow
+            )
+        {
+            mark_at(text, &mut tokens[index + 1..]);
+        }
         match token {
-            Token::LeftBrace | Token::LeftParen | Token::LeftBracket => {
+            Token::LeftBrace | Token::LeftParen | Token::LeftBracket | Token::TextOpen(_) => {
                 let inner = level.open(before, token);
                 outer.push(std::mem::replace(&mut level, inner));
             }
-            Token::RightBrace | Token::RightParen | Token::RightBracket => {
+            Token::RightBrace | Token::RightParen | Token::RightBracket | Token::TextClose(_) => {
                 level = outer.pop().unwrap_or(level);
             }
             _ => level.follow(before, token),
         }
         (tokens[index].1, before) = (token, token);
+    }
+}
+
+/// Marks the `at` in `name at`, `module.name at` or `name(key) at`, if the tokens after `set` begin so.
+fn mark_at(text: &str, tokens: &mut [Spanned<'_>]) {
+    let [(start, name, _), ..] = *tokens else {
+        return;
+    };
+    let is_word =
+        text[start..].starts_with(|first: char| first.is_ascii_lowercase() || first == '_');
+    if !is_word || name.is_reserved() {
+        return;
+    }
+    let is_qualified = matches!(tokens.get(1), Some((_, Token::Dot, _)));
+    let mut depth = 0;
+    let mut rest = tokens.iter_mut().skip(if is_qualified { 3 } else { 1 });
+    let after_key = rest.find(|(_, token, _)| {
+        let is_outside = depth == 0 && *token != Token::LeftParen;
+        depth += i32::from(*token == Token::LeftParen) - i32::from(*token == Token::RightParen);
+        is_outside
+    });
+    if let Some((_, token @ Token::Lower("at"), _)) = after_key {
+        *token = Token::At;
     }
 }
 

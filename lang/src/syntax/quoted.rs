@@ -25,17 +25,22 @@ pub(super) fn nested(rest: &str, length: usize) -> Option<Nested> {
     let bytes = &rest.as_bytes()[..rest.len().min(length + MAX_NESTED_BYTES)];
     start.find('{')?;
     let mut at = 1;
+    // The code between the braces that hold the second quote, up to that quote.
+    let mut code = "";
     while *bytes.get(at)? != b'"' {
         at = match bytes[at] {
             b'\\' => at + 2,
             b'{' if bytes.get(at + 1) == Some(&b'{') => at + 2,
-            b'{' => value_at(bytes, at + 1)?.end + 1,
+            b'{' => {
+                code = start.get(at + 1..).unwrap_or(code);
+                value_at(bytes, at + 1)?.end + 1
+            }
             _ => at + 1,
         };
     }
     (at >= length && !bytes[..at].contains(&b'\n')).then(|| Nested {
         length: at + 1,
-        is_ambiguous: start.trim_end().ends_with('{'),
+        is_ambiguous: code.chars().all(|it| it == '{' || it.is_whitespace()),
     })
 }
 

@@ -160,6 +160,8 @@ pub(crate) enum Token<'s> {
     Until,
     /// Likewise `end` after `on`, and alone as a step.
     End,
+    /// Likewise `at` after `set` and a timer.
+    At,
     #[token("volatile")]
     Volatile,
     #[token("timer")]

@@ -1,5 +1,7 @@
 //! `assert` in a test, and the probe that explains why it fails.
 
+use pasc_vm::types::Type;
+
 use super::variables::Variable;
 use crate::check::checker::Checker;
 use crate::syntax::ast::{self, BinaryOperator};
@@ -72,6 +74,15 @@ impl Checker<'_> {
         };
         Some(match operator {
             BinaryOperator::Or => return None,
+            _ if let ast::ExprKind::Range(from, to, _) = &right.kind => {
+                let [value, from, to] = self.range_operands([left, from, to])?;
+                let elements = vec![value.ty; 2];
+                let bounds = self.names.intern(Type::Tuple { elements }, right.span)?;
+                [
+                    value,
+                    Expr::new(ExprKind::Record(vec![from, to]), bounds, right.span),
+                ]
+            }
             BinaryOperator::In | BinaryOperator::NotIn => {
                 [self.expr(left, None)?, self.expr(right, None)?]
             }

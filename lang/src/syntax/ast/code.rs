@@ -106,6 +106,13 @@ pub enum StatementKind {
         /// How long it takes to fire.
         delay: Expr,
     },
+    /// `set timer(key) at time`
+    SetTimerAt {
+        /// The timer and its key.
+        timer: TimerName,
+        /// When it fires, on the clock of `now`.
+        time: Expr,
+    },
     /// `cancel timer(key)`
     CancelTimer(TimerName),
     /// Something that could not be parsed.
@@ -264,6 +271,8 @@ pub enum ExprKind {
     Variant(Name, Name, Option<Vec<Expr>>),
     /// `base[from..to]`
     Slice(Box<Expr>, Option<Box<Expr>>, Option<Box<Expr>>),
+    /// `from..to` after `in`, or with `..=` if the flag is set.
+    Range(Box<Expr>, Box<Expr>, bool),
     /// `name => body` as an argument, possibly after `by`
     Lambda(Name, Box<Expr>),
     /// `base.field`; the number of a tuple's element is a name too

@@ -140,10 +140,12 @@ enums! {
         Let { changeable, pattern, ty, value, otherwise }, Assign { place, operator, value }, Expr(a), Value(a), If(a), Match(a),
         For { clause, body }, While { conditions, body }, Break, Continue, Return(a), Attempt(a), Fail(a), Assert(a),
         Send { to, message }, Reply(a), Broadcast { to, message }, SetTimer { timer, delay }, CancelTimer(a), Error
+    } else {
+        own::StatementKind::SetTimerAt { timer, time } => encode::set_timer_at(timer, time),
     };
     Condition { Holds(a), Matches(a, b) };
     PatternKind { Name(a), Var(a), Call(a, b), Variant(a, b, c), Tuple(a), Record(a, b), Literal(a) } else {
-        own::PatternKind::Range(from, to, is_inclusive) => encode::range(from, to, is_inclusive),
+        own::PatternKind::Range(from, to, is_inclusive) => old::PatternKind::Literal(encode::range(from, to, is_inclusive).into()),
     };
     ExprKind {
         Int(a), Duration(a), Bool(a), Text(a), Bytes(a), Interpolation(a, b), Name(a), Tuple(a), Variant(a, b, c),
@@ -152,6 +154,7 @@ enums! {
         SetComprehension(a, b), If(a), Attempt(a), Match(a), Error
     } else {
         own::ExprKind::Float(number, _) => old::ExprKind::Float(number),
+        own::ExprKind::Range(from, to, is_inclusive) => encode::range(Some(from), Some(to), is_inclusive).kind,
         own::ExprKind::Formatted(value, format) => encode::formatted(*value, &format),
     };
     Source { Values(a), Range(a, b) };

@@ -102,7 +102,7 @@ pub(super) fn range(
     from: Option<Box<own::Expr>>,
     to: Option<Box<own::Expr>>,
     is_inclusive: bool,
-) -> PatternKind {
+) -> Expr {
     let tag = format!(
         "range {}..{}",
         if from.is_some() { "a" } else { "" },
@@ -124,7 +124,15 @@ pub(super) fn range(
         .map(|bound| bound.span)
         .reduce(Span::to)
         .unwrap_or_default();
-    PatternKind::Literal(call(name(&tag, span), bounds).into())
+    call(name(&tag, span), bounds)
+}
+
+/// The delay is a call with the time.
+pub(super) fn set_timer_at(timer: own::TimerName, time: own::Expr) -> StatementKind {
+    StatementKind::SetTimer {
+        timer: timer.convert(),
+        delay: call(name("time until", time.span), vec![time.convert()]),
+    }
 }
 
 /// A call whose name has the span of the format.

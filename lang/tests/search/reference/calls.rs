@@ -190,6 +190,10 @@ impl<'p> Evaluator<'p> {
         if let (ExprKind::Name(record), "unpack") = (&base.kind, name) {
             return self.unpack(self.declared.real(record), arguments);
         }
+        if name == "entry" {
+            let place = self.entry(base, arguments)?;
+            return self.read(&place);
+        }
         if ["retain", "sort"].contains(&name) {
             return self.rearrange(base, name, arguments.first());
         }

@@ -86,6 +86,7 @@ pub(super) fn of_list(items: &[Value], name: &str, arguments: &[Value]) -> Resul
     Ok(match (name, arguments) {
         ("get", [at]) => Value::option(get(at)),
         ("get_or", [at, default]) => get(at).unwrap_or(default.clone()),
+        ("take", [count]) => Value::list(items.iter().take(count.int().max(0) as usize).cloned()),
         ("first", []) => Value::option(items.first().cloned()),
         ("last", []) => Value::option(items.last().cloned()),
         ("contains", [item]) => Value::Bool(items.contains(item)),

@@ -133,6 +133,8 @@ pub(super) fn method(base: &Value, name: &str, arguments: &[Value]) -> Result {
             rounding.parts().0.variant.unwrap().into(),
         ),
         ("to_decimal" | "round", ..) => Err(Assertion.into()),
+        ("floor", ..) => calculate(Mul, units(base)?, ten_to(18), 0, 6),
+        ("ceil", ..) => calculate(Mul, units(base)?, ten_to(18), 0, 5),
         ("abs", ..) => of_units(units(base)?.magnitude().clone().into()),
         ("to_int", ..) => Ok(Value::Int((units(base)? / ten_to(18)).try_into().unwrap())),
         ("to_float", ..) => Ok(Value::Float(to_text(base, None)?.parse().unwrap())),

@@ -9,7 +9,7 @@ use super::names::Meaning;
 use super::operators::{binary, negate, slice};
 use super::process::Evaluator;
 use super::value::{Map, Value};
-use super::{Result, decimals, formats};
+use super::{Result, dates, decimals, formats};
 
 impl<'p> Evaluator<'p> {
     pub(super) fn expr(&mut self, expr: &'p Expr) -> Result {
@@ -52,13 +52,13 @@ impl<'p> Evaluator<'p> {
             return self.value_of(meaning);
         }
         Ok(match &expr.kind {
-            ExprKind::Int(number) => match self.trees.type_of_number(expr) {
+            ExprKind::Int(number) => match self.trees.type_of_literal(expr) {
                 Some(Checked::Float) => Value::Float(*number as f64),
                 Some(Checked::Record { .. }) => decimals::parse(&number.to_string())?,
                 _ => Value::Int(*number as i64),
             },
             ExprKind::Duration(micros) => Value::Duration(*micros as i64),
-            ExprKind::Float(number, digits) => match self.trees.type_of_number(expr) {
+            ExprKind::Float(number, digits) => match self.trees.type_of_literal(expr) {
                 Some(Checked::Record { .. }) => decimals::parse(digits)?,
                 _ => Value::Float(number.get()),
             },
@@ -66,7 +66,10 @@ impl<'p> Evaluator<'p> {
                 Value::text(formats::formatted(&self.expr(value)?, format)?)
             }
             ExprKind::Bool(value) => Value::Bool(*value),
-            ExprKind::Text(text) => Value::text(text),
+            ExprKind::Text(text) => match self.trees.type_of_literal(expr) {
+                Some(Checked::Record { .. }) => dates::parse(text),
+                _ => Value::text(text),
+            },
             ExprKind::Bytes(bytes) => Value::Bytes(bytes[..].into()),
             ExprKind::Interpolation(texts, values) => {
                 let mut whole = texts[0].clone();
@@ -83,7 +86,7 @@ impl<'p> Evaluator<'p> {
                 _ => panic!("`{name}` is unknown"),
             },
             ExprKind::Field(..) | ExprKind::Index(..) => {
-                let place = self.place(expr)?;
+                let place = self.read_place(expr)?;
                 self.read(&place)?
             }
             ExprKind::Slice(base, from, to) => slice(
@@ -104,6 +107,15 @@ impl<'p> Evaluator<'p> {
             }
             ExprKind::Binary(BinaryOperator::Or, left, right) => {
                 Value::Bool(self.holds(Some(left))? || self.holds(Some(right))?)
+            }
+            ExprKind::Binary(operator, value, range)
+                if let ExprKind::Range(from, to, is_inclusive) = &range.kind =>
+            {
+                let value = self.expr(value)?;
+                let from = self.expr(from)?;
+                let to = self.expr(to)?;
+                let is_inside = from <= value && (value < to || *is_inclusive && value == to);
+                Value::Bool(is_inside == (*operator == BinaryOperator::In))
             }
             ExprKind::Binary(operator, left, right) => {
                 binary(*operator, self.expr(left)?, self.expr(right)?)?
@@ -147,7 +159,9 @@ impl<'p> Evaluator<'p> {
             | ExprKind::Map(_)
             | ExprKind::SetComprehension(..)
             | ExprKind::MapComprehension(..) => self.braces(expr)?,
-            ExprKind::Lambda(..) | ExprKind::Error => panic!("{expr:?} has no value"),
+            ExprKind::Lambda(..) | ExprKind::Range(..) | ExprKind::Error => {
+                panic!("{expr:?} has no value")
+            }
         })
     }
 

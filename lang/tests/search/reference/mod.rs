@@ -18,6 +18,7 @@
 
 mod calls;
 mod collections;
+mod dates;
 mod decimals;
 mod expressions;
 mod formats;

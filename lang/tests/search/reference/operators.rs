@@ -4,7 +4,7 @@ use pasc_lang::tree::BinaryOperator::{self, *};
 use pasc_vm::error::ErrorCode;
 
 use super::value::Value::{self, *};
-use super::{Result, decimals};
+use super::{Result, dates, decimals};
 
 /// Any operator except `and` and `or`, which may skip their right side.
 pub(super) fn binary(operator: BinaryOperator, left: Value, right: Value) -> Result {
@@ -24,6 +24,7 @@ pub(super) fn binary(operator: BinaryOperator, left: Value, right: Value) -> Res
         (NotIn, ..) => Bool(!right.elements().contains(&left)),
         (Add, List(a), List(b)) => Value::list(a.iter().chain(&**b).cloned()),
         (Add, Text(_) | Bytes(_), _) => left.like(&[left.bytes(), right.bytes()].concat())?,
+        (Sub, ..) if dates::is_date(&left) => dates::difference(&left, &right)?,
         (_, Compound(..), _) | (_, _, Compound(..)) => {
             decimals::arithmetic(operator, &left, &right)?
         }

@@ -83,9 +83,17 @@ impl<'p> Evaluator<'p> {
         Ok(true)
     }
 
+    fn subject(&mut self, subject: &'p Expr, is_changed: bool) -> Result<Place<'p>> {
+        if is_changed {
+            self.place(subject)
+        } else {
+            self.read_place(subject)
+        }
+    }
+
     /// `let pattern = subject`
     pub(super) fn bind(&mut self, pattern: &'p Pattern, subject: &'p Expr) -> Result<bool> {
-        let place = self.place(subject)?;
+        let place = self.subject(subject, has_var(pattern))?;
         let value = self.read(&place)?;
         self.matches(pattern, &value, Some(&place))
     }
@@ -128,7 +136,8 @@ impl<'p> Evaluator<'p> {
     }
 
     pub(super) fn choose_arm(&mut self, choice: &'p Match) -> Result {
-        let place = self.place(&choice.subject)?;
+        let mut patterns = choice.arms.iter().flat_map(|arm| &arm.patterns);
+        let place = self.subject(&choice.subject, patterns.any(has_var))?;
         let subject = self.read(&place)?;
         for arm in &choice.arms {
             let result = self.scoped(|this| -> Result<_> {

@@ -69,14 +69,46 @@ impl<'p> Place<'p> {
 }
 
 impl<'p> Evaluator<'p> {
-    /// Evaluates the indices of a place from left to right, and reads nothing. Any other expression is evaluated into a
-    /// local variable without a name.
+    /// Evaluates the indices of a place that is changed, from left to right, and adds the missing keys of its entries on the way.
     pub(super) fn place(&mut self, expr: &'p Expr) -> Result<Place<'p>> {
         Ok(match (self.meaning(expr), &expr.kind) {
-            (Some(Meaning::Place(place)), _) => place,
             (None, ExprKind::Field(base, name)) => self.place(base)?.then(Step::Field(&name.text)),
             (None, ExprKind::Index(base, index)) => {
                 self.place(base)?.then(Step::Index(self.expr(index)?))
+            }
+            (None, ExprKind::Method(base, name, arguments))
+                if name.text == "entry" && self.function(Some(base), "entry").is_none() =>
+            {
+                self.entry(base, arguments)?
+            }
+            _ => self.read_place(expr)?,
+        })
+    }
+
+    /// `base.entry(key, default)`
+    pub(super) fn entry(&mut self, base: &'p Expr, arguments: &'p [Expr]) -> Result<Place<'p>> {
+        let container = self.place(base)?;
+        let key = self.expr(&arguments[0])?;
+        let default = self.expr(&arguments[1])?;
+        self.spend_on(&default)?;
+        if let Value::Map(map) = self.changeable(&container)?
+            && map.position(&key).is_none()
+        {
+            map.insert(key.clone(), default);
+        }
+        Ok(container.then(Step::Index(key)))
+    }
+
+    /// Evaluates the indices of a place from left to right, and reads nothing. Any other expression is evaluated into a
+    /// local variable without a name.
+    pub(super) fn read_place(&mut self, expr: &'p Expr) -> Result<Place<'p>> {
+        Ok(match (self.meaning(expr), &expr.kind) {
+            (Some(Meaning::Place(place)), _) => place,
+            (None, ExprKind::Field(base, name)) => {
+                self.read_place(base)?.then(Step::Field(&name.text))
+            }
+            (None, ExprKind::Index(base, index)) => {
+                self.read_place(base)?.then(Step::Index(self.expr(index)?))
             }
             _ => {
                 let value = self.expr(expr)?;

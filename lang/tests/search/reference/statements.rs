@@ -122,6 +122,12 @@ impl<'p> Evaluator<'p> {
                 self.world.timers.retain(|it| !it.is(&timer));
                 self.world.timers.push(timer);
             }
+            StatementKind::SetTimerAt { timer, time } => {
+                let mut timer = self.timer(timer)?;
+                timer.deadline = self.expr(time)?.int().max(self.now);
+                self.world.timers.retain(|it| !it.is(&timer));
+                self.world.timers.push(timer);
+            }
             StatementKind::CancelTimer(timer) => {
                 let timer = self.timer(timer)?;
                 self.world.timers.retain(|it| !it.is(&timer));
