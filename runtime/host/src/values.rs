@@ -18,6 +18,8 @@ pub fn to_json(value: &Toml) -> Result<Json, String> {
         // JSON has no infinite numbers, so they become the text that a `float` accepts.
         Toml::Float(number) if number.is_infinite() => Json::from(number.to_string()),
         Toml::Float(number) if !number.is_nan() => Json::from(*number),
+        // A plain date becomes the text that a `Date` accepts.
+        Toml::Datetime(date) if date.time.is_none() => Json::from(date.to_string()),
         Toml::Float(_) | Toml::Datetime(_) => {
             return Err(format!("`{value}`: programs have no such values"));
         }
@@ -76,5 +78,17 @@ pub fn coerce(types: &TypeTable, ty: TypeId, json: &mut Json) {
             }
         }
         _ => {}
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Json, Toml, to_json};
+
+    #[test]
+    fn a_date_needs_no_quotes_but_a_time_is_refused() {
+        let read = |text: &str| text.parse().ok().map(|it| to_json(&Toml::Datetime(it)));
+        assert_eq!(read("2030-01-31"), Some(Ok(Json::from("2030-01-31"))));
+        assert!(matches!(read("2030-01-31T08:00:00Z"), Some(Err(_))));
     }
 }

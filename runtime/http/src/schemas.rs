@@ -63,6 +63,9 @@ impl<'p> Schemas<'p> {
             _ if self.is_open && json::is_decimal(types, found) => {
                 json!({ "type": ["number", "string"], "format": "decimal" })
             }
+            _ if self.is_open && json::is_date(types, found) => {
+                json!({ "type": "string", "format": "date" })
+            }
             _ if json::is_decimal(types, found) && Marks::quotes_decimals(types) => {
                 json!({ "type": "string", "format": "decimal" })
             }
