@@ -41,6 +41,9 @@ pub fn error_text(error: &RuntimeError) -> String {
     {
         shown.source_line += &format!("\n   = the map has no {}", readable(key));
     }
+    if error.code == ErrorCode::MissingKey {
+        shown.source_line += "\n   = hint: if the key can be missing, change it with `map.entry(key, 0) += …`, or read it with `map.get_or(key, 0)`";
+    }
     shown.to_string()
 }
 
