@@ -246,11 +246,13 @@ impl Checker<'_> {
         let known = functions().filter(|row| row.module == self.functions.module);
         let known = known.map(|row| row.declared.name.text.as_str());
         let hint = match elsewhere {
-            Some(row) if row.module != PRELUDE => Some(self.how_to_write(row.module, &name.text)),
-            _ => self.names.near(&name.text, own.chain(known)),
+            Some(row) if row.module != PRELUDE => {
+                Some(self.how_to_write(row.module, &name.text, name.span))
+            }
+            _ => self.names.near(name, own.chain(known)),
         };
         let message = format!("there is no function `{}`", name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).maybe_hint(hint));
+        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).advise(hint));
     }
 
     /// `min(a, b, …)`, `min(xs)` and likewise `max`.

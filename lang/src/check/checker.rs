@@ -13,7 +13,7 @@ use super::scope::{Region, Scope};
 use super::test::Tests;
 use super::trees::ExprTypes;
 use super::uses::Uses;
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, Finding, codes, phrases};
 use crate::resolve::{Files, Names};
 use crate::source::{SourceFile, Span};
 use crate::syntax::ast;
@@ -76,8 +76,8 @@ impl<'a> Checker<'a> {
         }
     }
 
-    pub(super) fn report(&mut self, diagnostic: Diagnostic) {
-        self.names.report(diagnostic);
+    pub(super) fn report(&mut self, finding: impl Into<Finding>) {
+        self.names.report(finding);
     }
 
     pub(super) fn types(&self) -> &TypeTable {
@@ -89,8 +89,8 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports an error, and gives up on the construct that has it.
-    pub(super) fn reject<T>(&mut self, diagnostic: Diagnostic) -> Option<T> {
-        self.report(diagnostic);
+    pub(super) fn reject<T>(&mut self, finding: impl Into<Finding>) -> Option<T> {
+        self.report(finding);
         None
     }
 

@@ -11,8 +11,7 @@ use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
 
-pub(super) const MOVE_A_DATE: &str =
-    "for another date, write `date.add_days(d, n)` or `date.add_months(d, n)`";
+pub(super) const MOVE_A_DATE: &str = "to move a date, write `date.add_days(d, n)` or `date.add_months(d, n)`; for the date of a time, write `date.of(time)`";
 
 impl Checker<'_> {
     pub(super) fn is_date(&self, ty: TypeId) -> bool {

@@ -226,17 +226,17 @@ impl Checker<'_> {
             return Some((index, fields[index].ty));
         }
         let hint = match self.types().get(record) {
-            Some(Type::Option { .. }) => Some("unwrap it first: `if let some(x) = …`".to_string()),
+            Some(Type::Option { .. }) => Some("unwrap it first: `if let some(x) = …`".into()),
             Some(Type::Map { .. } | Type::OrderedMap { .. }) => {
-                Some(format!("use an index: `map[\"{}\"]`", name.text))
+                Some(format!("use an index: `map[\"{}\"]`", name.text).into())
             }
-            Some(Type::Enum { .. }) => Some("use `match` to read its values".to_string()),
+            Some(Type::Enum { .. }) => Some("use `match` to read its values".into()),
             _ => self
                 .names
-                .near(&name.text, fields.iter().map(|field| field.name.as_str())),
+                .near(name, fields.iter().map(|field| field.name.as_str())),
         };
         let message = phrases::unknown_member(&self.type_name(record), "field", &name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).maybe_hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).advise(hint))
     }
 
     /// Types of index and value of a map or list; reports at `span` what is neither.

@@ -314,14 +314,20 @@ impl<'a> Checker<'a> {
         }
         let plain = unqualified(&name.text);
         let hint = match self.names.timers.get(plain) {
-            Some(timer) => self.how_to_write(timer.module, plain),
+            Some(timer) => self.how_to_write(timer.module, plain, name.span),
             None => self
                 .names
-                .near(plain, self.names.timers.keys().copied())
-                .unwrap_or_else(|| format!("declare it: `timer {plain}`")),
+                .near(
+                    &ast::Name {
+                        text: plain.to_owned(),
+                        span: name.span,
+                    },
+                    self.names.timers.keys().copied(),
+                )
+                .unwrap_or_else(|| format!("declare it: `timer {plain}`").into()),
         };
         let message = format!("there is no timer `{}`", name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_TIMER, name.span, message).hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_TIMER, name.span, message).advise(hint))
     }
 
     /// A timer that is set or cancelled, with the value of its key.

@@ -7,7 +7,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
 use super::scope::{Region, Scope};
-use crate::diagnostics::Diagnostic;
+use crate::diagnostics::{Diagnostic, Finding};
 use crate::resolve::{Files, Names, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -89,12 +89,17 @@ pub(crate) fn inspect<T>(
 
 /// The diagnostics of a program, including those in the functions and tests of modules that it never runs.
 pub(crate) fn check_every_module(files: &Files) -> Vec<Diagnostic> {
+    check_with_edits(files).0
+}
+
+/// The same, and those of them that have an edit.
+pub(crate) fn check_with_edits(files: &Files) -> (Vec<Diagnostic>, Vec<Finding>) {
     super::with_checker(
         files,
         |it| !it.is_library,
         |mut checker| {
             checker.program();
-            checker.names.diagnostics
+            (checker.names.diagnostics, checker.names.fixable)
         },
     )
 }

@@ -93,9 +93,9 @@ impl<'a> Checker<'a> {
     }
 
     pub(super) fn unknown_record(&mut self, name: &ast::Name) {
-        let hint = self.names.missing_type_hint(&name.text, &[]);
+        let hint = self.names.missing_type_hint(name, &[]);
         let message = format!("there is no record `{}`", name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_RECORD, name.span, message).maybe_hint(hint));
+        self.report(Diagnostic::new(&codes::UNKNOWN_RECORD, name.span, message).advise(hint));
     }
 
     /// A message after `send`, `reply` or (`partial`) `expect`.
@@ -462,15 +462,17 @@ impl<'a> Checker<'a> {
             return Some((id, record));
         }
         let hint = if self.names.record(&name.text).is_some() {
-            Some(format!(
-                "`{}` is a record; declare it with `message` to send it",
-                name.text
-            ))
+            Some(
+                format!(
+                    "`{}` is a record; declare it with `message` to send it",
+                    name.text
+                )
+                .into(),
+            )
         } else {
-            self.names
-                .near(&name.text, self.names.messages.keys().copied())
+            self.names.near(name, self.names.messages.keys().copied())
         };
         let message = format!("there is no message `{}`", name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_MESSAGE, name.span, message).maybe_hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_MESSAGE, name.span, message).advise(hint))
     }
 }

@@ -8,7 +8,7 @@ use super::checker::Checker;
 use super::entry::after;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -26,10 +26,10 @@ impl Checker<'_> {
         let functions = self.names.functions.values();
         let known = functions.filter(|row| row.module == module);
         let known = known.map(|row| row.declared.name.text.as_str());
-        let hint = self.names.near(&name.text, known);
-        let hint = hint.or_else(|| self.value_elsewhere(prefix));
+        let hint = self.names.near(name, known);
+        let hint = hint.or_else(|| Some(self.value_elsewhere(prefix, name.span)?.text.into()));
         let message = format!("the module `{prefix}` has no function `{}`", name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).maybe_hint(hint));
+        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).advise(hint));
     }
 
     /// The type of a place that a method may change, found without looking whether it
@@ -107,8 +107,8 @@ impl Checker<'_> {
             return self.pack(base, name, arguments, span);
         }
         let receiver = self.receiver(base.ty);
-        if let Some((expected, hint)) = foreign_signature(receiver, &name.text, arguments.len()) {
-            return self.reject(count_error(name, expected, arguments.len()).hint(hint));
+        if let Some((expected, hint)) = foreign_signature(receiver, name, arguments.len()) {
+            return self.reject(count_error(name, expected, arguments.len()).advise(hint));
         }
         let method = match receiver.method(&name.text) {
             None => return self.unknown_method(base.ty, name),
@@ -475,10 +475,11 @@ impl Checker<'_> {
                 "you cannot add methods; call the function: `{}(value)`",
                 name.text
             )
+            .into()
         });
-        let hint = call.or_else(|| self.names.near(&name.text, known));
+        let hint = call.or_else(|| self.names.near(name, known));
         let message = phrases::unknown_member(&self.type_name(ty), "method", &name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).maybe_hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).advise(hint))
     }
 
     /// What is made of a text or bytes and a range of it. A slice of bytes is not made first.
@@ -510,18 +511,15 @@ impl Checker<'_> {
 }
 
 /// For a method that takes `count` arguments only in other languages: the number that it takes here, and a hint.
-fn foreign_signature(
-    receiver: Receiver,
-    name: &str,
-    count: usize,
-) -> Option<(usize, &'static str)> {
-    Some(match (receiver.unordered(), name, count) {
-        (Receiver::Map(..), "get", 2) => (1, "use `.get_or(key, default)`"),
-        (Receiver::List(_), "get", 2) => (1, "use `.get_or(i, default)`"),
-        (Receiver::Decimal, "round", 0) => (1, "for a whole number, use `.round(0)`"),
+fn foreign_signature(receiver: Receiver, name: &ast::Name, count: usize) -> Option<(usize, Hint)> {
+    let get_or = |hint| Hint::replacing(hint, name.span, "get_or");
+    Some(match (receiver.unordered(), name.text.as_str(), count) {
+        (Receiver::Map(..), "get", 2) => (1, get_or("use `.get_or(key, default)`")),
+        (Receiver::List(_), "get", 2) => (1, get_or("use `.get_or(i, default)`")),
+        (Receiver::Decimal, "round", 0) => (1, "for a whole number, use `.round(0)`".into()),
         (Receiver::Float, "round", 1) => (
             0,
-            "for two places, write `(x * 100).round() / 100`, or `\"{x:.2}\"` in a text",
+            "for two places, write `(x * 100).round() / 100`, or `\"{x:.2}\"` in a text".into(),
         ),
         _ => return None,
     })

@@ -3,7 +3,10 @@
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
+use super::dates::MOVE_A_DATE;
+use crate::diagnostics::{Edit, Hint};
 use crate::source::Span;
+use crate::syntax::ast;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -13,7 +16,48 @@ impl Checker<'_> {
             return Some(());
         }
         let hint = self.conversion(expected, found);
-        self.reject(self.mismatch(expected, found, span).maybe_hint(hint))
+        let hint = hint.map(|text| Hint::new(text, self.exact_conversion(expected, found, span)));
+        self.reject(self.mismatch(expected, found, span).advise(hint))
+    }
+
+    /// The edit that converts the value at `span`, if nothing is lost and the code around it keeps its meaning.
+    fn exact_conversion(&self, expected: TypeId, found: TypeId, span: Span) -> Option<Edit> {
+        let basic = self.names.basic;
+        let value = self.source.slice(span);
+        let before = self.source.text.get(..span.start as usize)?.trim_end();
+        let follows = |tokens: &[&str]| tokens.iter().any(|token| before.ends_with(token));
+        let is_name = value
+            .chars()
+            .all(|it| it.is_ascii_alphanumeric() || it == '_' || it == '.');
+        let operand = if is_name {
+            value.to_owned()
+        } else {
+            format!("({value})")
+        };
+        // Elsewhere, `a or b` may be meant to choose a value.
+        let is_condition =
+            expected == basic.bool && follows(&["if", "while", "when", "assert", "not"]);
+        // A quotient has lost its fraction before the conversion.
+        let is_whole = found == basic.int && !value.contains('/');
+        let code = match self.types().get(expected)? {
+            // `none` is less than any value, so an order would hold by accident.
+            Type::Option { value: inner }
+                if *inner == found && !follows(&["<", ">", "<=", ">="]) =>
+            {
+                format!("some({value})")
+            }
+            Type::List { element } if *element == found && follows(&["+", "+="]) => {
+                format!("[{value}]")
+            }
+            Type::Float if is_whole => format!("{operand}.to_float()"),
+            _ if is_whole && self.is_decimal(expected) => format!("{operand}.to_decimal()"),
+            _ if is_condition && self.is_number(found) => format!("{value} != 0"),
+            _ if is_condition && self.receiver(found).method("len").is_some() => {
+                format!("{operand}.len() > 0")
+            }
+            _ => return None,
+        };
+        Some(Edit::Replace(span, code))
     }
 
     /// Like [`Checker::same_type`], but the hint also depends on where the value comes from.
@@ -24,7 +68,26 @@ impl Checker<'_> {
         {
             return self.reject(self.mismatch(expected, value.ty, span).hint(hint));
         }
+        if self.is_decimal(expected)
+            && value.ty == self.names.basic.float
+            && let Some(declaration) = self.constant_with_type(span, expected)
+        {
+            let hint = format!("declare it as `{declaration}`");
+            return self.reject(self.mismatch(expected, value.ty, span).hint(hint));
+        }
         self.same_type(expected, value.ty, span)
+    }
+
+    /// If the code at `span` names a constant such as `const fee = 1.50`: its declaration with the type `ty`.
+    fn constant_with_type(&self, span: Span, ty: TypeId) -> Option<String> {
+        let constant = &self.names.constants[self.constant_named(self.source.slice(span))?];
+        let value = constant.declared.value.as_ref()?;
+        if !matches!(value.kind, ast::ExprKind::Float(..)) {
+            return None;
+        }
+        let name = &constant.declared.name.text;
+        let literal = self.source.slice(value.span);
+        Some(format!("const {name}: {} = {literal}", self.type_name(ty)))
     }
 
     /// Reports a value that cannot be assigned to a place.
@@ -116,6 +179,13 @@ impl Checker<'_> {
             }
             (_, Some(Type::Text)) if self.is_decimal(expected) => {
                 "write the number without quotes, or read a text with `decimal.parse(t)`"
+            }
+            (_, Some(Type::Text)) if self.is_date(expected) => {
+                "read it with `date.parse(t)`, which returns an option, or declare the variable or field as a `Date`"
+            }
+            (_, Some(Type::Duration | Type::Int)) if self.is_date(expected) => MOVE_A_DATE,
+            (Some(Type::Duration), _) if self.is_date(found) => {
+                "convert the date to a time with `date.midnight(d)`, or the time to a date with `date.of(time)`"
             }
             (Some(Type::Int), _) if self.has_fractions(found) => {
                 "convert it with `.to_int()`, which drops the fraction"

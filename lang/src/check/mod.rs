@@ -79,7 +79,7 @@ use checker::Checker;
 use test::LetCalls;
 
 pub(crate) use builtin::built_in_functions;
-pub(crate) use inspect::{Inspector, Local, check_every_module, inspect};
+pub(crate) use inspect::{Inspector, Local, check_every_module, check_with_edits, inspect};
 pub use observed::Extras;
 pub(crate) use trees::trees;
 pub use trees::{Tree, Trees};

@@ -6,8 +6,9 @@
 use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
 use crate::resolve::{OWN_NAMES, TimerName, VariableName, qualified, unqualified};
+use crate::source::Span;
 use crate::syntax::ast;
 
 impl<'a> Checker<'a> {
@@ -125,22 +126,21 @@ impl<'a> Checker<'a> {
             return Some(());
         };
         let values = self.values().filter(|(owner, _)| *owner == module);
-        let near = self.names.near(&name.text, values.map(|(_, name)| name));
+        let near = self.names.near(name, values.map(|(_, name)| name));
         let hint = match self.names.function(module, &name.text) {
-            Some(_) => Some(format!(
-                "it is a function; call it: `{prefix}.{}(…)`",
-                name.text
-            )),
+            Some(_) => {
+                Some(format!("it is a function; call it: `{prefix}.{}(…)`", name.text).into())
+            }
             None => near,
         };
-        let hint = hint.or_else(|| self.value_elsewhere(&name.text));
+        let span = base.span.to(name.span);
+        let hint = hint.or_else(|| self.value_elsewhere(&name.text, span));
         let message = format!(
             "the module `{prefix}` has no variable or constant `{}`",
             name.text
         );
-        let hint = hint.unwrap_or_else(|| how_to_use(prefix));
-        let span = base.span.to(name.span);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).hint(hint))
+        let hint = hint.unwrap_or_else(|| how_to_use(prefix).into());
+        self.reject(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).advise(hint))
     }
 
     /// The module and name of every state variable, parameter and constant.
@@ -153,21 +153,27 @@ impl<'a> Checker<'a> {
     }
 
     /// The hint for a value that is not found because another file declares it.
-    pub(super) fn value_elsewhere(&self, name: &str) -> Option<String> {
+    pub(super) fn value_elsewhere(&self, name: &str, span: Span) -> Option<Hint> {
         let (owner, _) = self.values().find(|(_, known)| *known == name)?;
-        Some(self.how_to_write(owner, name))
+        Some(self.how_to_write(owner, name, span))
     }
 
-    /// The hint that says how the code has to write a name of the module `owner`.
-    pub(super) fn how_to_write(&self, owner: &str, name: &str) -> String {
+    /// The hint that says how the code at `span` has to write a name of the module `owner`.
+    pub(super) fn how_to_write(&self, owner: &str, name: &str, span: Span) -> Hint {
         match self.names.module(owner).prefix {
-            _ if owner == self.functions.module => format!("write `{name}`"),
+            _ if owner == self.functions.module => {
+                Hint::replacing(format!("write `{name}`"), span, name)
+            }
             Some(prefix) if self.scope.find(prefix).is_some() => {
                 let hint = phrases::add_prefix(prefix, name);
-                format!("{hint}, and rename the variable `{prefix}`, which hides the module")
+                format!("{hint}, and rename the variable `{prefix}`, which hides the module").into()
             }
-            Some(prefix) => phrases::add_prefix(prefix, name),
-            None => phrases::use_main_file(name),
+            Some(prefix) => Hint::replacing(
+                phrases::add_prefix(prefix, name),
+                span,
+                format!("{prefix}.{name}"),
+            ),
+            None => phrases::use_main_file(name).into(),
         }
     }
 }

@@ -8,7 +8,7 @@ use pasc_vm::types::TypeId;
 
 use super::call::Given;
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::DECIMAL;
 use crate::source::Span;
 use crate::syntax::ast::{self, BinaryOperator};
@@ -161,9 +161,9 @@ impl Checker<'_> {
     ) -> Option<Expr> {
         if self.names.decimal.is_none() {
             let message = format!("`{}` needs the module `std.decimal`", name.text);
-            let hint = "add `use std.decimal` at the top of the file";
+            let hint = Hint::import(DECIMAL);
             return self
-                .reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).hint(hint));
+                .reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).advise(hint));
         }
         let function = match (name.text.as_str(), arguments) {
             ("round", [_, _]) => name.text.clone(),

@@ -62,13 +62,13 @@ impl Checker<'_> {
         };
         if name.text != "unpack" {
             let message = format!("`{}` has no function `{}`", of.text, name.text);
-            let hint = match self.names.near(&name.text, ["unpack"]) {
-                _ if record.is_some_and(|ty| self.is_decimal(ty)) => MAKE_DECIMAL.to_owned(),
-                None => format!("to make a record, write `{} {{ … }}`", of.text),
+            let hint = match self.names.near(name, ["unpack"]) {
+                _ if record.is_some_and(|ty| self.is_decimal(ty)) => MAKE_DECIMAL.into(),
+                None => format!("to make a record, write `{} {{ … }}`", of.text).into(),
                 Some(near) => near,
             };
             let code = &codes::UNKNOWN_FUNCTION;
-            return self.reject(Diagnostic::new(code, name.span, message).hint(hint));
+            return self.reject(Diagnostic::new(code, name.span, message).advise(hint));
         }
         let record = record?;
         self.packing_of(record, of.span)?;

@@ -6,7 +6,7 @@ use super::alias::{Alias, PartName};
 use super::captured::captured;
 use super::checker::Checker;
 use super::shape::{Search, Shape};
-use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, codes, lacks, phrases};
+use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, Hint, codes, lacks, phrases};
 use crate::source::Span;
 use crate::syntax::ast::{self, PatternKind};
 use crate::typed::constant::evaluate;
@@ -488,9 +488,14 @@ impl Checker<'_> {
                 _ => "Enum".to_string(),
             };
             let message = format!("the variant `{}` needs the name of its enum", name.text);
-            let hint = phrases::add_prefix(&enum_name, &name.text);
+            let qualified = format!("{enum_name}.{}", name.text);
+            let hint = Hint::replacing(
+                phrases::add_prefix(&enum_name, &name.text),
+                name.span,
+                qualified,
+            );
             return self
-                .reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message).hint(hint));
+                .reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message).advise(hint));
         };
         let named = self.enum_named(of)?;
         if named != ty {

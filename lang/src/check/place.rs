@@ -5,7 +5,7 @@ use pasc_vm::types::TypeId;
 use super::alias::{Alias, Step};
 use super::checker::Checker;
 use super::scope::CallSite;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -145,17 +145,20 @@ impl Checker<'_> {
             && rest.starts_with(" in ");
         let is_element = is_last_name && !rest.contains("..");
         let hint = match line {
-            "let" => "declare it with `var` instead of `let`".to_owned(),
+            "let" => {
+                let end = self.source.text[..declared.start as usize].trim_end().len();
+                let keyword = Span::new(end - line.len(), end);
+                Hint::replacing("declare it with `var` instead of `let`", keyword, "var")
+            }
             _ if is_element => format!(
                 "to change the elements of a list or the values of a map, write `var {name}` in the loop's header"
-            ),
-            _ => "copy the value into a variable declared with `var`, and change that variable"
-                .to_owned(),
+            ).into(),
+            _ => "copy the value into a variable declared with `var`, and change that variable".into(),
         };
         self.reject(
             Diagnostic::new(&codes::NOT_CHANGEABLE, span, message)
                 .label(declared, "declared here")
-                .hint(hint),
+                .advise(hint),
         )
     }
 

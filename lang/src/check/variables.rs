@@ -8,7 +8,7 @@ use super::checker::Checker;
 use super::modules::how_to_use;
 use super::prebuilt::Declaration;
 use super::scope::{Region, Scope};
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::{OWN_NAMES, declared_twice, reserved};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -146,22 +146,25 @@ impl Checker<'_> {
             let locals = locals.map(|local| self.scope.locals[local.0].name.as_str());
             let globals = self.values().map(|(_, name)| name);
             let globals = globals.filter(|name| self.is_value(name));
-            self.names
-                .near(name, locals.chain(globals).chain(OWN_NAMES))
+            let text = name.to_owned();
+            self.names.near(
+                &ast::Name { text, span },
+                locals.chain(globals).chain(OWN_NAMES),
+            )
         };
         let hint = match pasc_stdlib::module(name) {
-            _ if self.value_elsewhere(name).is_some() => self.value_elsewhere(name),
-            _ if self.names.module_named(name).is_some() => Some(how_to_use(name)),
-            Some(_) => Some(format!("add `use std.{name}` at the top of the file")),
+            _ if let Some(hint) = self.value_elsewhere(name, span) => Some(hint),
+            _ if self.names.module_named(name).is_some() => Some(how_to_use(name).into()),
+            Some(_) => Some(Hint::import(name)),
             None => hint,
         };
         let module = &self.functions.module;
         let is_function = self.names.function(module, name).is_some();
         let hint = match is_function || self.passed(name).is_some() {
-            true => Some(format!("`{name}` is a function; call it: `{name}(…)`")),
+            true => Some(format!("`{name}` is a function; call it: `{name}(…)`").into()),
             false => hint,
         };
-        let hint = hint.or_else(|| self.message_with(name));
+        let hint = hint.or_else(|| self.field_of_message(name, span));
         if name == "_" {
             let message = "`_` discards a value and cannot be read";
             self.report(Diagnostic::new(&codes::RESERVED_NAME, span, message));
@@ -169,25 +172,44 @@ impl Checker<'_> {
             self.fail_outside(span);
         } else {
             let message = format!("there is no variable `{name}`");
-            self.report(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).maybe_hint(hint));
+            self.report(Diagnostic::new(&codes::UNKNOWN_NAME, span, message).advise(hint));
         }
         None
     }
 
-    /// The hint for a field that is read without its message.
-    fn message_with(&self, name: &str) -> Option<String> {
-        if !matches!(self.scope.region, Region::Handler | Region::Guard) {
+    /// The hint for a field of the message that is being handled, or one that an input file can fill.
+    fn field_of_message(&self, name: &str, span: Span) -> Option<Hint> {
+        let handler = self
+            .names
+            .items()
+            .into_iter()
+            .find_map(|(_, item)| match &item.kind {
+                ast::ItemKind::Handler(handler) if item.span.to(span) == item.span => Some(handler),
+                _ => None,
+            })?;
+        let ast::Event::Message(messages) = &handler.event else {
+            return None;
+        };
+        let message = messages.first()?.text.as_str();
+        let fields = self
+            .types()
+            .fields(self.names.messages.get(message)?.record?);
+        let binding = handler.binding.as_ref().map_or("m", |it| &it.text);
+        let read = format!("{binding}.{name}");
+        if fields.iter().any(|field| field.name == name) {
+            let hint = format!(
+                "`{name}` is a field of `{message}`; read it as `{read}` in `on {message}({binding})`"
+            );
+            return Some(Hint::replacing(hint, span, read));
+        }
+        if name != "line" {
             return None;
         }
-        let has_field = |record: TypeId| {
-            let mut fields = self.types().fields(record).iter();
-            fields.any(|field| field.name == name)
-        };
-        let mut messages = self.names.messages.iter();
-        let (message, _) = messages.find(|(_, row)| row.record.is_some_and(has_field))?;
-        Some(format!(
-            "`{name}` is a field of `{message}`; read it as `m.{name}` in `on {message}(m)`"
-        ))
+        let hint = format!(
+            "for the line of an input file, add `line: int` to `{message}`, and read it as `{read}`, as in `line: {read}`; \
+            in the job file, give the input `column = {{ line = \"@line\" }}`"
+        );
+        Some(hint.into())
     }
 
     pub(super) fn constant_value(&mut self, index: usize, span: Span) -> Option<Expr> {

@@ -70,10 +70,10 @@ impl Checker<'_> {
                 self.reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message))
             }
             None => {
-                let hint = self.names.missing_type_hint(&name.text, &[]);
+                let hint = self.names.missing_type_hint(name, &[]);
                 let message = format!("there is no enum `{}`", name.text);
                 let code = &codes::UNKNOWN_TYPE;
-                self.reject(Diagnostic::new(code, name.span, message).maybe_hint(hint))
+                self.reject(Diagnostic::new(code, name.span, message).advise(hint))
             }
         }
     }
@@ -85,13 +85,11 @@ impl Checker<'_> {
             return Some(index);
         }
         let names: Vec<String> = variants.iter().map(|it| it.name.clone()).collect();
-        let near = self
-            .names
-            .near(&name.text, names.iter().map(String::as_str));
+        let near = self.names.near(name, names.iter().map(String::as_str));
         let list: Vec<String> = names.iter().map(|name| format!("`{name}`")).collect();
-        let hint = near.unwrap_or_else(|| format!("its variants are {}", list.join(", ")));
+        let hint = near.unwrap_or_else(|| format!("its variants are {}", list.join(", ")).into());
         let message = format!("`{}` has no variant `{}`", self.type_name(ty), name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message).hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message).advise(hint))
     }
 
     /// `Enum.Variant(values)`

@@ -4,6 +4,7 @@
 
 pub mod codes;
 mod diagnostic;
+mod edit;
 mod lacks;
 pub(crate) mod phrases;
 mod render;
@@ -12,6 +13,7 @@ mod suggest;
 pub use codes::Severity;
 pub(crate) use diagnostic::settle;
 pub use diagnostic::{Diagnostic, Label, MAX_DIAGNOSTICS};
+pub(crate) use edit::{Edit, Finding, Hint};
 pub(crate) use lacks::{
     ATTRIBUTES, CAPITALIZED_OPTIONS, HASH_COMMENTS, LACKS, QUOTES_IN_TEXT, lacks,
 };

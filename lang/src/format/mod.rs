@@ -87,6 +87,14 @@ mod tests {
     }
 
     #[test]
+    fn ranges_after_in_and_times_of_timers() {
+        assert_formatted(
+            "on A{if at not in -1 ..= at (2){set t( at ) at(at+1s);set at at-1s}}\n",
+            "on A { if at not in -1..=at(2) { set t(at) at (at + 1s); set at at -1s } }\n",
+        );
+    }
+
+    #[test]
     fn indentation_follows_the_brackets() {
         assert_formatted(
             "message Ask{n:int}\nstate{\ntotal:int=0\n}\non Ask(m)  {\n  if m.n>0{\n total+=m.n\n}\nelse {\n\t\ttotal -= 1 }\n}\n",

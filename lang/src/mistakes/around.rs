@@ -1,5 +1,6 @@
 //! The source text around a diagnostic, in which mistakes are recognised.
 
+use crate::diagnostics::Edit;
 use crate::source::{SourceFile, Span};
 
 /// The most lines of comments that are looked through.
@@ -7,6 +8,8 @@ const MAX_COMMENTS: usize = 100;
 
 /// The text around a place.
 pub(super) struct Around<'s> {
+    /// The whole file.
+    pub(super) file: &'s str,
     /// Everything before the place.
     pub(super) before: &'s str,
     /// The place itself.
@@ -21,10 +24,37 @@ impl<'s> Around<'s> {
         let (start, end) = (span.start as usize, span.end as usize);
         let after = text.get(end..).unwrap_or("");
         Around {
+            file: text,
             before: text.get(..start).unwrap_or(""),
             found: source.slice(span),
             after: after.split('\n').next().unwrap_or(""),
         }
+    }
+
+    /// The edit that writes `code` in place of what was found.
+    pub(super) fn replace(&self, code: impl Into<String>) -> Option<Edit> {
+        self.replace_around(0, 0, code)
+    }
+
+    /// The same, which also replaces so many bytes `before` and `after` the place.
+    pub(super) fn replace_around(
+        &self,
+        before: usize,
+        after: usize,
+        code: impl Into<String>,
+    ) -> Option<Edit> {
+        let start = self.before.len();
+        let span = Span::new(start.checked_sub(before)?, start + self.found.len() + after);
+        Some(Edit::Replace(span, code.into()))
+    }
+
+    /// The edit that writes `code` in place of `old`, if [`Around::tail`] ends with that.
+    pub(super) fn replace_last(&self, old: &str, code: impl Into<String>) -> Option<Edit> {
+        let start = self.tail().strip_suffix(old)?.len();
+        Some(Edit::Replace(
+            Span::new(start, start + old.len()),
+            code.into(),
+        ))
     }
 
     /// The part of the line before the place.
@@ -71,6 +101,12 @@ impl<'s> Around<'s> {
 
 pub(super) fn is_word(c: char) -> bool {
     c.is_ascii_alphanumeric() || c == '_'
+}
+
+/// Whether the code is a name, possibly with fields.
+pub(super) fn is_path(code: &str) -> bool {
+    code.starts_with(|c: char| c.is_ascii_lowercase())
+        && code.chars().all(|c| is_word(c) || c == '.')
 }
 
 /// The word with which a text ends.

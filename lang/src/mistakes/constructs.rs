@@ -60,7 +60,7 @@ const REFERENCES: (&str, &str) = (
 const OPTIONAL_TYPES: (&str, &str) = ("`?` in types", "write `option<T>`");
 const LIST_PATTERNS: (&str, &str) = (
     "list patterns",
-    "match `xs.first()` or `xs.len()`, or use a guard: `_ if xs.is_empty() => …`",
+    "check the length, and read the elements by index: `if xs.len() == 3 { debug(xs[1]) }`; in a `match`, use a guard: `_ if xs.is_empty() => …`",
 );
 const BARS: (&str, &str) = (
     "`|` in patterns",
@@ -161,7 +161,7 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
             "lambda NAME", "lambda :", "(…) « =>", "( ) =>", "= NAME « =>", "fn|func|function (…) {",
             "fn|func|function (…) ->", "fn|func|function (…) NAME"]),
     row(("`?` operator", "use `let some(x) = found else { return }`, `if let` or `found.get_or(default)`"),
-        &[], &["? .", "? END", "? )", "? ,", "? ]", "? ?"]),
+        &[], &["? .", "? END", "? )", "? ,", "? ]", "? ?", "? +", "? - ANY END", "? - ANY )", "? *", "? /", "? %", "? ==", "? !=", "? <", "? <=", "? >", "? >=", "? and|or|in", "? {"]),
     row(("conditional operator `? :`", "use `if c { a } else { b }`"),
         &[], &["?"]),
     row(("`a if c else b`", "use `if c { a } else { b }`"),

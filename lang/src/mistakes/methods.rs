@@ -1,6 +1,7 @@
 //! Methods that other languages have under other names. The right hint depends on the receiver's type.
 
-use super::around::is_word;
+use super::around::{Around, is_word};
+use crate::diagnostics::{Edit, Hint};
 
 const LISTS: &[&str] = &["list"];
 const SETS: &[&str] = &["set", "ordered_set"];
@@ -26,9 +27,11 @@ const EXACT: &[&str] = &["int", "Decimal"];
 const DURATIONS: &[&str] = &["duration"];
 const PRINTED: &[&str] = &["int", "float", "Decimal", "bool", "duration", "address"];
 
+type Row = (&'static [&'static str], &'static str, &'static str);
+
 /// The types of the receiver, the foreign names with spaces between them, and the hint. In a hint, `xs` is the receiver.
 #[rustfmt::skip]
-pub(super) const METHODS: &[(&[&str], &str, &str)] = &[
+pub(super) const METHODS: &[Row] = &[
     (SIZED, "length size count Len len_ Length Count", "use `.len()` for the number of elements"),
     (SIZED, "isEmpty empty is_none", "use `.is_empty()`"),
     (LISTS, "append add push_back Add", "use `.push(x)`"),
@@ -85,7 +88,7 @@ pub(super) const METHODS: &[(&[&str], &str, &str)] = &[
     (&["float"], "log", "use `.ln()`, or `.log10()`"),
     (&["float"], "powf powi", "use `.pow(2.0)`"),
     (FRACTIONS, "trunc", "use `.to_int()`, which drops the fraction"),
-    (&["int"], "floor ceil round trunc", "an `int` has no fraction, and `/` drops it; to round a quotient, divide floats: `a.to_float() / b.to_float()`"),
+    (&["int"], "floor ceil round trunc", "an `int` has no fraction; declare the variable as in `var amount: Decimal = 0`, or convert before you divide: `a.to_float() / b.to_float()`"),
     (EXACT, "pow powi powf", "multiply for an exact result, as in `xs * xs`, or use `xs.to_float().pow(2.0)`"),
     (EXACT, "sqrt exp ln log2 log10 sin cos tan asin acos atan atan2", "only `float` has this method; convert the number first, as in `x.to_float().sqrt()`"),
     (TEXTS, "to_decimal parse_decimal toDecimal to_d", "use `decimal.parse(xs)`, from `std.decimal`, which returns an option"),
@@ -98,15 +101,45 @@ pub(super) const METHODS: &[(&[&str], &str, &str)] = &[
     (DURATIONS, "abs", "use `max(xs, -xs)`"),
 ];
 
-/// `before` is the source before the method's name. If the receiver there is a variable or a field, the hint names it.
-pub(super) fn hint(receiver: &str, name: &str, before: &str) -> Option<String> {
-    let mut rows = METHODS.iter();
-    let row =
-        rows.find(|row| row.0.contains(&receiver) && row.1.split(' ').any(|it| it == name))?;
+/// The receivers, the foreign names that mean exactly the same, and our method. The length of a text counts other units elsewhere.
+#[rustfmt::skip]
+const SYNONYMS: &[Row] = &[
+    (COLLECTIONS, "length size Length", "len"),
+    (SIZED, "isEmpty", "is_empty"),
+    (LISTS, "append add push_back Add", "push"),
+    (SETS, "append push Add", "insert"),
+    (LISTS_AND_SETS, "has includes", "contains"),
+    (MAPS, "has containsKey has_key", "contains_key"),
+    (MAPS, "getOrDefault", "get_or"),
+    (OPTIONS, "unwrap_or getOrElse value_or", "get_or"),
+    (TEXTS, "strip", "trim"),
+];
+
+fn synonym(receiver: &str, name: &str, around: &Around) -> Option<Edit> {
+    let (_, _, method) = row(SYNONYMS, receiver, name)?;
+    let call = if around.after.starts_with('(') {
+        ""
+    } else {
+        "()"
+    };
+    around.replace(format!("{method}{call}"))
+}
+
+fn row(table: &'static [Row], receiver: &str, name: &str) -> Option<&'static Row> {
+    let mut rows = table.iter();
+    rows.find(|row| row.0.contains(&receiver) && row.1.split(' ').any(|it| it == name))
+}
+
+/// If the receiver is a variable or a field, the hint names it.
+pub(super) fn hint(receiver: &str, name: &str, around: &Around) -> Option<Hint> {
+    let (_, _, hint) = row(METHODS, receiver, name)?;
+    let before = around.before;
     let start = before.trim_end_matches(|c| is_word(c) || c == '.');
     let written = before[start.len()..].trim_end_matches('.');
     let is_name = written.starts_with(|c: char| c.is_ascii_lowercase());
-    Some(row.2.replace("xs", if is_name { written } else { "xs" }))
+    let placeholder = if SIZED.contains(&receiver) { "xs" } else { "x" };
+    let hint = hint.replace("xs", if is_name { written } else { placeholder });
+    Some(Hint::new(hint, synonym(receiver, name, around)))
 }
 
 /// Whether this is one of the methods without arguments that people take for a field.

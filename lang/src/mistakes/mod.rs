@@ -7,6 +7,7 @@
 mod around;
 mod brackets;
 mod constructs;
+mod edits;
 mod methods;
 mod names;
 mod outline;
@@ -15,13 +16,14 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 
-use crate::diagnostics::{Diagnostic, LACKS, codes, phrases};
-use crate::source::SourceFile;
+use crate::diagnostics::{Diagnostic, Edit, Finding, Hint, LACKS, codes, phrases};
+use crate::source::{SourceFile, Span};
 use around::Around;
 pub(crate) use names::MAKE_DECIMAL;
 
-/// Adds hints, and drops the errors that only follow from another one.
-pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
+/// Adds hints, and drops the errors that only follow from another one. Returns the diagnostics whose new hints have an edit.
+pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) -> Vec<Finding> {
+    let mut fixable = Vec::new();
     recognise::name_constructs(diagnostics, source);
     drop_closing_quotes(diagnostics, source);
     for diagnostic in diagnostics
@@ -31,41 +33,50 @@ pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
         let (file, span) = source.find(diagnostic.span);
         let offset = diagnostic.span.start - span.start;
         diagnostic.span = span;
-        add_hint(diagnostic, file);
-        diagnostic.span.start += offset;
-        diagnostic.span.end += offset;
+        let edit = add_hint(diagnostic, file);
+        let moved = |span: Span| Span {
+            start: span.start + offset,
+            end: span.end + offset,
+        };
+        diagnostic.span = moved(diagnostic.span);
+        if let Some(Edit::Replace(span, code)) = edit {
+            fixable.push(Finding {
+                diagnostic: diagnostic.clone(),
+                edit: Some(Edit::Replace(moved(span), code)),
+            });
+        }
     }
+    fixable
 }
 
-/// Adds the hint to a diagnostic whose span counts from the start of `source`.
-fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) {
+/// Adds the hint to a diagnostic whose span counts from the start of `source`, and returns its edit.
+fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) -> Option<Edit> {
     let text = source.slice(diagnostic.span);
     let around = Around::of(source, diagnostic.span);
-    let hint = if diagnostic.code == &codes::UNBALANCED && text == "{" {
+    let hint: Hint = if diagnostic.code == &codes::UNBALANCED && text == "{" {
         let (span, hint) = brackets::unclosed(source, diagnostic.span)
             .unwrap_or((diagnostic.span, "add the missing `}`".to_string()));
         diagnostic.span = span;
-        Some(hint)
+        hint.into()
     } else if diagnostic.code == &codes::SYNTAX {
-        let Some(guess) = syntax::guess(&around, phrases::expectation(diagnostic)) else {
-            return;
-        };
+        let guess = syntax::guess(&around, phrases::expectation(diagnostic))?;
         if let Some((span, message)) = guess.instead {
             diagnostic.span = span;
             diagnostic.message = message;
         }
-        Some(guess.hint)
+        guess.hint
     } else if diagnostic.code == &codes::BRACE_IN_TEXT && around.after.starts_with('}') {
-        Some("to insert a value, write it between the braces: `\"{done} of {total}\"`".to_string())
+        "to insert a value, write it between the braces: `\"{done} of {total}\"`".into()
     } else if diagnostic.code == &codes::BAD_CHARACTER {
-        syntax::character(text, &around).map(str::to_string)
+        syntax::character(text, &around)?
     } else if phrases::is_declared_elsewhere(diagnostic, text) {
         // A name from another file is no habit.
-        None
+        return None;
     } else {
-        names::hint(diagnostic, text, &around)
+        names::hint(diagnostic, text, &around)?
     };
-    diagnostic.hint = hint.or(diagnostic.hint.take());
+    diagnostic.hint = Some(hint.text);
+    hint.edit
 }
 
 /// A text in single quotes is one mistake, not one for each quote.

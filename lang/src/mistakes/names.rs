@@ -1,8 +1,8 @@
 //! Names that other languages have and this one does not.
 
-use super::around::{Around, word_at_start};
-use super::methods;
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use super::around::{Around, is_path, word_at_start};
+use super::{edits, methods};
+use crate::diagnostics::{Diagnostic, Edit, Hint, codes, phrases};
 
 /// What stands for null.
 pub(super) const NO_VALUE: &str =
@@ -184,34 +184,35 @@ pub(super) const FUNCTIONS: &[(&[&str], &str)] = &[
 ];
 
 /// The hint for a diagnostic about a name, or a value.
-pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<String> {
+pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<Hint> {
     let code = diagnostic.code;
-    let in_table = |table: &[(&[&str], &str)]| {
+    let in_table = |table: &[(&[&str], &'static str)]| {
         let row = table.iter().find(|row| row.0.contains(&text));
-        row.map(|row| row.1.to_string())
+        row.map(|row| row.1)
     };
     if code.is_about_names() && text == "Math" && around.after.starts_with('.') {
-        in_table(FUNCTIONS)
+        in_table(FUNCTIONS).map(Hint::from)
     } else if code == &codes::RESERVED_NAME && text == "_" && around.first_word() == "expect" {
-        Some("`expect` compares whole fields; leave this one out, and test it with `if let` after `let answer = expect …`".to_string())
+        Some("`expect` compares whole fields; leave this one out, and test it with `if let` after `let answer = expect …`".into())
     } else if code == &codes::UNKNOWN_TYPE {
-        in_table(TYPES)
+        Some(Hint::new(in_table(TYPES)?, same_type(text, around)))
     } else if code == &codes::UNKNOWN_METHOD {
-        methods::hint(phrases::receiver(diagnostic), text, around.before)
+        methods::hint(phrases::receiver(diagnostic), text, around)
     } else if code == &codes::UNKNOWN_FIELD {
         field(diagnostic, text, around)
-            .or_else(|| methods::hint(phrases::receiver(diagnostic), text, around.before))
+            .or_else(|| methods::hint(phrases::receiver(diagnostic), text, around))
     } else if code == &codes::UNKNOWN_FUNCTION {
         // The methods without arguments share a row.
-        in_table(FUNCTIONS).map(|hint| hint.replace(".abs()", &format!(".{text}()")))
+        let hint = in_table(FUNCTIONS)?.replace(".abs()", &format!(".{text}()"));
+        Some(Hint::new(hint, same_function(text, around)))
     } else if code == &codes::UNKNOWN_NAME {
         variable(text, around)
-            .or_else(|| in_table(FUNCTIONS))
+            .or_else(|| in_table(FUNCTIONS).map(Hint::from))
             .or_else(|| undeclared(diagnostic, text, around))
     } else if code == &codes::NOT_CHANGEABLE && text == "self" {
         of_state(around)
     } else if text.contains("--") && (code == &codes::UNUSED_VALUE || code == &codes::NOT_A_PLACE) {
-        decrement(text)
+        decrement(text, around)
     } else if code == &codes::MISMATCH {
         value(diagnostic, around)
     } else {
@@ -219,23 +220,51 @@ pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Opti
     }
 }
 
+/// The edit for a type that has the same values as one of ours, unlike `u8` or `char`.
+fn same_type(name: &str, around: &Around) -> Option<Edit> {
+    around.replace(match name {
+        "string" | "String" | "str" => "text",
+        "integer" | "Integer" | "long" | "i64" | "int64" => "int",
+        "boolean" | "Boolean" => "bool",
+        "Float" | "double" | "f64" => "float",
+        "array" | "Array" | "vec" | "Vec" | "vector" | "List" => "list",
+        "dict" | "Dict" | "hashmap" | "HashMap" | "Map" => "map",
+        "Set" | "hashset" | "HashSet" => "set",
+        "BTreeMap" | "TreeMap" | "SortedMap" => "ordered_map",
+        "BTreeSet" | "TreeSet" | "SortedSet" => "ordered_set",
+        "Option" | "Optional" => "option",
+        _ => return None,
+    })
+}
+
+/// The edit for a function that has only one meaning, unlike `log`.
+fn same_function(name: &str, around: &Around) -> Option<Edit> {
+    match name {
+        "print" | "println" | "puts" => around.replace("debug"),
+        "len" => edits::length_method(around),
+        _ => None,
+    }
+}
+
 /// Names that stand for the process, or for nothing, elsewhere.
-fn variable(text: &str, around: &Around) -> Option<String> {
+fn variable(text: &str, around: &Around) -> Option<Hint> {
     match text {
         "state" | "this" | "me" | "my" if around.after.starts_with('.') => of_state(around),
-        "null" | "nil" | "None" | "undefined" | "NULL" | "Nil" | "nothing" | "void" => {
-            Some(NO_VALUE.to_string())
+        "null" | "nil" | "None" | "NULL" | "Nil" => {
+            Some(Hint::new(NO_VALUE, around.replace("none")))
         }
-        "inf" | "infinity" | "math.inf" | "math.infinity" => Some(FLOAT_LIMITS.to_string()),
-        "float" | "f64" if names_limit(around.after) => Some(FLOAT_LIMITS.to_string()),
-        "int" | "i64" if names_limit(around.after) => Some(INT_LIMITS.to_string()),
-        "pass" => Some("leave the block empty: `{ }`".to_string()),
-        _ if around.after.trim_start().starts_with(':') && !around.after.contains(" for ") => {
-            Some(format!(
+        "undefined" | "nothing" | "void" => Some(NO_VALUE.into()),
+        "inf" | "infinity" | "math.inf" | "math.infinity" => Some(FLOAT_LIMITS.into()),
+        "float" | "f64" if names_limit(around.after) => Some(FLOAT_LIMITS.into()),
+        "int" | "i64" if names_limit(around.after) => Some(INT_LIMITS.into()),
+        "pass" => Some("leave the block empty: `{ }`".into()),
+        _ if around.after.trim_start().starts_with(':') && !around.after.contains(" for ") => Some(
+            format!(
                 "to create a record, write its name first: `Name {{ {text}: … }}`; as the key of a \
                  map, a text needs quotes: `\"{text}\"`"
-            ))
-        }
+            )
+            .into(),
+        ),
         _ => None,
     }
 }
@@ -248,49 +277,67 @@ fn names_limit(after: &str) -> bool {
 }
 
 /// A variable whose first assignment is meant to declare it.
-fn undeclared(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<String> {
+fn undeclared(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<Hint> {
     let assigns = around.after.trim_start().strip_prefix('=');
     let assigns = assigns.is_some_and(|rest| !rest.starts_with('='));
     (assigns && diagnostic.hint.is_none() && around.line().is_empty())
-        .then(|| format!("declare it with `let`, or `var` if it changes: `let {text} = …`"))
+        .then(|| format!("declare it with `let`, or `var` if it changes: `let {text} = …`").into())
 }
 
 /// What is written after `state.` is a variable of its own.
-fn of_state(around: &Around) -> Option<String> {
+fn of_state(around: &Around) -> Option<Hint> {
     let name = word_at_start(around.after.strip_prefix('.')?);
-    (!name.is_empty()).then(|| format!("write `{name}` without a prefix"))
+    (!name.is_empty()).then(|| without_prefix(name, around, around.replace_around(0, 1, "")))
+}
+
+fn without_prefix(name: &str, around: &Around, edit: Option<Edit>) -> Hint {
+    let hint = format!("write `{name}` without a prefix");
+    if edits::may_be_local(around, name) {
+        return hint.into();
+    }
+    Hint::new(hint, edit)
 }
 
 /// A method without its parentheses, or a variable of the state after `self`.
-fn field(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<String> {
+fn field(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<Hint> {
     if around.before.ends_with("self.") {
-        return Some(format!("write `{text}` without a prefix"));
+        return Some(without_prefix(
+            text,
+            around,
+            around.replace_last("self.", ""),
+        ));
     }
-    methods::exists(phrases::receiver(diagnostic), text)
-        .then(|| format!("add parentheses to call the method: `{text}()`"))
+    methods::exists(phrases::receiver(diagnostic), text).then(|| {
+        Hint::new(
+            format!("add parentheses to call the method: `{text}()`"),
+            around.replace(format!("{text}()")),
+        )
+    })
 }
 
 /// `--n` and `n--`, which are two signs before a value.
-fn decrement(text: &str) -> Option<String> {
+fn decrement(text: &str, around: &Around) -> Option<Hint> {
     let (before, after) = text.split_once("--")?;
     let side = if before.is_empty() { after } else { before };
     let name = word_at_start(side);
-    Some(format!("write `{name} -= 1`"))
+    let edit = if before.is_empty() && is_path(after) {
+        around.replace(format!("{after} -= 1"))
+    } else {
+        edits::step_after(around, around.before.len() + before.len())
+    };
+    Some(Hint::new(format!("write `{name} -= 1`"), edit))
 }
 
 /// Values of another type where a habit explains them.
-fn value(diagnostic: &Diagnostic, around: &Around) -> Option<String> {
+fn value(diagnostic: &Diagnostic, around: &Around) -> Option<Hint> {
     let wants = |ty: &str| phrases::expects_type(diagnostic, ty);
     if wants("bool") && matches!(around.last_word(), "or" | "and") && around.tail().contains("==") {
         let word = around.last_word();
-        return Some(format!(
-            "write the comparison twice: `x == 1 {word} x == 2`"
-        ));
+        return Some(format!("write the comparison twice: `x == 1 {word} x == 2`").into());
     }
     let tail = around.tail();
     let is_text = around.found.starts_with('"') && wants("int");
     let is_joined = (wants("text") || is_text) && tail.ends_with('+');
     let is_formatted = wants("text") && tail.ends_with('%');
-    (is_joined || is_formatted)
-        .then(|| "put the value into the text: `\"total: {total}\"`".to_string())
+    (is_joined || is_formatted).then(|| "put the value into the text: `\"total: {total}\"`".into())
 }

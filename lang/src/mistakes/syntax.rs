@@ -1,28 +1,34 @@
 //! Habits of writing that have another shape here.
 
-use super::around::{Around, is_word, word_at_end, word_at_start};
+use super::around::{Around, is_path, is_word, word_at_end, word_at_start};
+use super::edits;
 use super::names::{MAKE_DECIMAL, NO_VALUE};
-use crate::diagnostics::phrases;
+use super::outline::{Context, outline};
+use crate::diagnostics::{Edit, Hint, phrases};
 use crate::source::Span;
+use crate::syntax::Token;
 
 /// What was probably meant.
 pub(super) struct Guess {
-    pub(super) hint: String,
+    pub(super) hint: Hint,
     /// The place where the habit shows and the sentence about it, if the parser went on beyond it.
     pub(super) instead: Option<(Span, String)>,
 }
 
 impl Guess {
     fn new(hint: impl Into<String>) -> Option<Guess> {
-        let hint = hint.into();
+        Guess::with_edit(hint, None)
+    }
+
+    fn with_edit(hint: impl Into<String>, edit: Option<Edit>) -> Option<Guess> {
         Some(Guess {
-            hint,
+            hint: Hint::new(hint, edit),
             instead: None,
         })
     }
 
     /// A guess about the last `length` bytes of the text before the place.
-    fn before(around: &Around, length: usize, message: String, hint: String) -> Option<Guess> {
+    fn before(around: &Around, length: usize, message: String, hint: Hint) -> Option<Guess> {
         let end = around.tail().len();
         let span = Span::new(end - length, end);
         Some(Guess {
@@ -33,7 +39,21 @@ impl Guess {
 }
 
 /// The hint for a character that begins nothing.
-pub(super) fn character(text: &str, around: &Around) -> Option<&'static str> {
+pub(super) fn character(text: &str, around: &Around) -> Option<Hint> {
+    let edit = match text {
+        "&&" => edits::word_operator(around, "and"),
+        "||" => edits::word_operator(around, "or"),
+        "!" => edits::negation(around),
+        "'" => edits::double_quotes(around),
+        "≤" => around.replace("<="),
+        "≥" => around.replace(">="),
+        "≠" => around.replace("!="),
+        _ => None,
+    };
+    Some(Hint::new(character_hint(text, around)?, edit))
+}
+
+fn character_hint(text: &str, around: &Around) -> Option<&'static str> {
     Some(match text {
         "\u{feff}" if around.before.is_empty() => {
             "the file starts with an invisible byte order mark; save it as UTF-8 without one"
@@ -70,6 +90,7 @@ const BITS: &str = "there are no bitwise operators; use methods such as `a.bit_a
 /// What was probably meant where the text does not have the shape of a program.
 pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
     foreign_statement(around)
+        .or_else(|| variant(around, expected))
         .or_else(|| timers(around))
         .or_else(|| arms(around))
         .or_else(|| testing(around))
@@ -82,6 +103,33 @@ pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
         .or_else(|| declarations(around))
         .or_else(|| missing_part(around, expected))
         .or_else(|| late(around))
+}
+
+/// A variant without its enum, which the parser takes for the start of a record or of `Enum.Variant`.
+fn variant(around: &Around, expected: &str) -> Option<Guess> {
+    let name = around.last_word();
+    if !expected.contains("`.`") || !name.starts_with(char::is_uppercase) {
+        return None;
+    }
+    let mut owners = Vec::new();
+    let mut owner = "";
+    for pair in outline(around.file).windows(2) {
+        let word = &pair[1];
+        match pair[0].token {
+            Token::Enum => owner = word.text,
+            Token::Record | Token::Message if word.text == name => return None,
+            _ if word.context == Context::Variants && word.depth == 1 && word.text == name => {
+                owners.push(owner)
+            }
+            _ => {}
+        }
+    }
+    let qualified = format!("{}.{name}", owners.first()?);
+    let hint = format!("write the enum before its variant: `{qualified}`");
+    if owners.len() > 1 {
+        return Guess::new(hint);
+    }
+    Guess::with_edit(hint, around.replace_last(name, qualified))
 }
 
 /// A timer has one key, so several values need a tuple.
@@ -176,7 +224,13 @@ fn foreign_statement(around: &Around) -> Option<Guess> {
         _ => STATEMENTS.iter().find(|row| row.0.contains(&word))?.1,
     };
     let message = format!("unexpected `{word}`");
-    Guess::before(around, word.len(), message, hint.to_string())
+    let edit = match word {
+        "mut" => around.replace_last("let mut", "var"),
+        "foreach" => around.replace_last(word, "for"),
+        "switch" => around.replace_last(word, "match"),
+        _ => None,
+    };
+    Guess::before(around, word.len(), message, Hint::new(hint, edit))
 }
 
 /// What is missing at a place where the parser expected only `expected`.
@@ -232,9 +286,12 @@ fn sending(around: &Around) -> Option<Guess> {
         "}" if names_message_first(last_line) => {
             Guess::new("write the receiver first: `send address, Message { … }`")
         }
-        _ if sends && !line.contains(',') && found.starts_with(char::is_uppercase) => Guess::new(
-            format!("put a comma after the receiver: `{first} address, {found} {{ … }}`"),
-        ),
+        _ if sends && !line.contains(',') && found.starts_with(char::is_uppercase) => {
+            Guess::with_edit(
+                format!("put a comma after the receiver: `{first} address, {found} {{ … }}`"),
+                around.replace_last("", ","),
+            )
+        }
         "assert" => Guess::new(
             "`assert` is a statement of a handler, function or test; for a rule that must always hold, declare an `invariant`",
         ),
@@ -292,34 +349,61 @@ fn operators(around: &Around) -> Option<Guess> {
     let adjacent = around.before.len() == tail.len();
     let name = |cut: usize| word_at_end(tail.get(..tail.len() - cut).unwrap_or("").trim_end());
     match found {
-        "+" if adjacent && tail.ends_with('+') => Guess::new(format!("write `{} += 1`", name(1))),
-        "+" if around.line().is_empty() && around.after.starts_with('+') => Guess::new(format!(
-            "write `{} += 1`",
-            or_a_name(word_at_start(&around.after[1..]))
-        )),
+        "+" if adjacent && tail.ends_with('+') => Guess::with_edit(
+            format!("write `{} += 1`", name(1)),
+            edits::step_after(around, tail.len() - 1),
+        ),
+        "+" if around.line().is_empty() && around.after.starts_with('+') => Guess::with_edit(
+            format!(
+                "write `{} += 1`",
+                or_a_name(word_at_start(&around.after[1..]))
+            ),
+            edits::step_before(around),
+        ),
         "+" | "*" | "/" | "%" | "==" | "!="
             if around.line().is_empty() && around.after.starts_with(' ') =>
         {
             Guess::new("to continue a statement, put the operator at the end of the line before")
         }
-        "+" | "*" | "/" | "%" if adjacent && assigns(tail) => Guess::new(format!(
-            "write the operator before the equals sign: `{} {found}= …`",
-            or_a_name(name(1))
-        )),
+        "+" | "*" | "/" | "%" if adjacent && assigns(tail) => {
+            let hint = format!(
+                "write the operator before the equals sign: `{} {found}= …`",
+                or_a_name(name(1))
+            );
+            // In `n=+1`, the plus may be a sign.
+            if !around.after.starts_with(' ') {
+                return Guess::new(hint);
+            }
+            Guess::with_edit(hint, around.replace_around(1, 0, format!("{found}=")))
+        }
         "+=" | "-=" if adjacent && tail.ends_with(['+', '-']) => {
             Guess::new(format!("write `{} {found} …`", name(1)))
         }
         "*=" if adjacent && tail.ends_with('*') => Guess::new(POWER),
-        "=" if adjacent && tail.ends_with("==") => Guess::new("use `==` to compare"),
+        "=" if adjacent && tail.ends_with("==") => {
+            Guess::with_edit("use `==` to compare", around.replace(""))
+        }
         "." if adjacent && tail.ends_with("..") => {
             Guess::new("write a range with `..`, which excludes its end, or with `..=`")
         }
-        ">" if adjacent && tail.ends_with('<') => Guess::new("use `!=`"),
+        ">" if adjacent && tail.ends_with('<') => {
+            Guess::with_edit("use `!=`", around.replace_around(1, 0, "!="))
+        }
         "*" if adjacent && tail.ends_with('*') => Guess::new(POWER),
-        ":" if around.after.starts_with('=') => Guess::new(format!(
-            "declare a variable with `let`, or `var` if it changes: `let {} = …`",
-            name(0)
-        )),
+        ":" if around.after.starts_with('=') => {
+            let hint = format!(
+                "declare a variable with `let`, or `var` if it changes: `let {} = …`",
+                name(0)
+            );
+            let line = around.line();
+            if !is_path(line.trim_end()) {
+                return Guess::new(hint);
+            }
+            Guess::with_edit(
+                hint,
+                around.replace_around(line.len(), 0, format!("let {line}")),
+            )
+        }
         "<" | "<=" | ">" | ">=" | "==" | "!=" if compares(around.line()) => {
             Guess::new("comparisons cannot be chained; write `a < b and b < c`")
         }
@@ -378,6 +462,8 @@ fn compares(line: &str) -> bool {
 /// Where the brace of a body stands.
 const BODY: &str = "put the body in braces, with the opening one on this line: `if c {`";
 
+const GUARD: &str = "write the condition of a handler after `when`: `on Message(m) when m.x > 0`";
+
 /// How one handler takes several messages.
 const SEVERAL: &str = "join the messages with `or` and name them once: `on First or Second(m)`";
 
@@ -386,7 +472,10 @@ fn statements(around: &Around) -> Option<Guess> {
     let (found, first) = (around.found, around.first_word());
     let line = around.line();
     match found {
-        "elif" | "elsif" | "elseif" | "elsunless" => Guess::new("use `else if c { … }`"),
+        "elif" | "elsif" | "elseif" => {
+            Guess::with_edit("use `else if c { … }`", around.replace("else if"))
+        }
+        "elsunless" => Guess::new("use `else if not c { … }`"),
         "then" | "do" | "begin" => Guess::new("put the body in braces: `{ … }`"),
         "\n" | "\r\n"
             if !line.contains('{')
@@ -417,7 +506,9 @@ fn statements(around: &Around) -> Option<Guess> {
         "in" | "of" if line.starts_with("for (") => {
             Guess::new("remove the parentheses: `for x in xs { … }`")
         }
-        "of" if first == "for" => Guess::new("use `in`: `for x in xs { … }`"),
+        "of" if first == "for" => {
+            Guess::with_edit("use `in`: `for x in xs { … }`", around.replace("in"))
+        }
         "=" if first == "timer" => {
             Guess::new("set the delay when you start the timer: `set name in 50ms`")
         }
@@ -425,16 +516,19 @@ fn statements(around: &Around) -> Option<Guess> {
         "{" if first == "on" && line.contains('{') => {
             Guess::new("name the message to read its fields: `on Message(m) { … m.field … }`")
         }
-        "if" | "where" | "unless" | "with" if first == "on" => Guess::new(
-            "write the condition of a handler after `when`: `on Message(m) when m.x > 0`",
-        ),
+        "if" | "where" if first == "on" => Guess::with_edit(GUARD, around.replace("when")),
+        "unless" | "with" if first == "on" => Guess::new(GUARD),
         "or" | "and" | "," if first == "on" && !line.contains('{') => Guess::new(SEVERAL),
         _ if around.last_word() == "return" && !line.is_empty() && found != "}" => Guess::new(
             "a handler cannot return a value; send it with `reply Message { … }`, then `return`",
         ),
         "us" | "ms" | "s" | "m" | "h" | "d" if ends_in_number(around) => {
             let number = around.last_word();
-            Guess::new(format!("write the unit without a space: `{number}{found}`"))
+            let gap = around.before.len() - around.tail().len();
+            Guess::with_edit(
+                format!("write the unit without a space: `{number}{found}`"),
+                around.replace_around(gap, 0, found),
+            )
         }
         _ if begins_statement(found) && !line.is_empty() && !opens(line) => {
             Guess::new("put each statement on its own line, or separate them with `;`")
@@ -442,7 +536,13 @@ fn statements(around: &Around) -> Option<Guess> {
         _ if matches!(first, "if" | "while" | "for") && is_name(found) && !line.contains('{') => {
             Guess::new("put the body in braces: `{ … }`")
         }
-        "=" if is_in_braces(line) => Guess::new("use `:` to set a field"),
+        "=" if is_in_braces(line) => {
+            let gap = line.len() - line.trim_end().len();
+            Guess::with_edit("use `:` to set a field", around.replace_around(gap, 0, ":"))
+        }
+        "=" if matches!(first, "if" | "while") && !line.contains('{') && !line.contains("let ") => {
+            Guess::with_edit("use `==` to compare", around.replace("=="))
+        }
         _ if is_type(around.last_word())
             && is_name(found)
             && line == around.last_word_of_line() =>
@@ -463,7 +563,7 @@ fn loop_of_c(around: &Around) -> Option<Guess> {
     let is_there =
         around.found == "(" && gap.trim().is_empty() || gap.trim_start().starts_with('(');
     is_there.then(|| Guess {
-        hint: "to count, write `for i in 0..n { … }`".to_string(),
+        hint: "to count, write `for i in 0..n { … }`".into(),
         instead: Some((
             Span::new(at, at + 1),
             "unexpected `(` after `for`".to_string(),
@@ -516,9 +616,13 @@ fn declarations(around: &Around) -> Option<Guess> {
             Guess::new("comments start with `//` and end with the line")
         }
         "def" | "function" | "func" | "fun" | "method" | "procedure" if begins => {
-            Guess::new(function(found, around.after))
+            let keyword = if found == "procedure" { "proc" } else { "fn" };
+            Guess::with_edit(function(found, around.after), around.replace(keyword))
         }
-        "import" | "include" | "require" | "from" | "using" | "load" if begins => Guess::new(USE),
+        "import" | "include" | "require" | "using" if begins => {
+            Guess::with_edit(USE, around.replace("use"))
+        }
+        "from" | "load" if begins => Guess::new(USE),
         "handler" | "receive" | "handle" | "upon" if begins => {
             Guess::new("to handle a message, write `on Message(m) { … }`")
         }
@@ -565,24 +669,31 @@ fn late(around: &Around) -> Option<Guess> {
     if let Some(name) = tail.strip_suffix("--") {
         let name = word_at_end(name.trim_end());
         let message = "there is no operator `--`".to_string();
-        return Guess::before(around, 2, message, format!("write `{name} -= 1`"));
+        let edit = edits::step_after(around, tail.len() - 2);
+        return Guess::before(
+            around,
+            2,
+            message,
+            Hint::new(format!("write `{name} -= 1`"), edit),
+        );
     }
     let word = word_at_end(tail);
     if matches!(word, "True" | "False") {
         let message = format!("unknown value `{word}`");
-        let hint = format!("write `{}`", word.to_lowercase());
+        let value = word.to_lowercase();
+        let hint = Hint::new(format!("write `{value}`"), around.replace_last(word, value));
         return Guess::before(around, word.len(), message, hint);
     }
     if matches!(word, "None" | "Nil") {
         let message = format!("unknown value `{word}`");
-        let hint = NO_VALUE.to_string();
+        let hint = Hint::new(NO_VALUE, around.replace_last(word, "none"));
         return Guess::before(around, word.len(), message, hint);
     }
     let declares = line.starts_with("var ") || line.starts_with("let ");
     if declares && line.contains(':') && !line.contains('=') && around.line().is_empty() {
         let message = "this variable needs an initial value".to_string();
         let hint = format!("write `{line} = …`");
-        return Guess::before(around, line.len(), message, hint);
+        return Guess::before(around, line.len(), message, hint.into());
     }
     None
 }

@@ -365,7 +365,9 @@ impl Files {
             .collect();
         let near = match pasc_stdlib::module(&path) {
             Some(_) => Some(format!("write `use std.{path}`")),
-            None => did_you_mean(&path, known.iter().map(String::as_str)),
+            None => {
+                did_you_mean(&path, used, known.iter().map(String::as_str)).map(|hint| hint.text)
+            }
         };
         let hint = near
             .unwrap_or_else(|| "to use a file, write its path: `use \"./name.pasc\"`".to_string());

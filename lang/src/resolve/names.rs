@@ -7,7 +7,7 @@ use pasc_vm::packing::{Packing, PackingId};
 use pasc_vm::program::MessageId;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
-use crate::diagnostics::{Diagnostic, MAX_DIAGNOSTICS, codes, did_you_mean};
+use crate::diagnostics::{Diagnostic, Finding, Hint, MAX_DIAGNOSTICS, codes, did_you_mean};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::Basic;
@@ -227,6 +227,8 @@ pub(crate) struct Names<'a> {
     /// The main file first.
     pub(crate) modules: Vec<Module<'a>>,
     pub(crate) diagnostics: Vec<Diagnostic>,
+    /// The diagnostics that came with an edit. Some may have been taken back.
+    pub(crate) fixable: Vec<Finding>,
 }
 
 impl<'a> Names<'a> {
@@ -263,24 +265,29 @@ impl<'a> Names<'a> {
             constants: IndexMap::new(),
             modules: modules.to_vec(),
             diagnostics: Vec::new(),
+            fixable: Vec::new(),
         }
     }
 
-    pub(crate) fn report(&mut self, diagnostic: Diagnostic) {
-        self.diagnostics.push(diagnostic);
+    pub(crate) fn report(&mut self, finding: impl Into<Finding>) {
+        let finding = finding.into();
+        if finding.edit.is_some() {
+            self.fixable.push(finding.clone());
+        }
+        self.diagnostics.push(finding.diagnostic);
     }
 
     /// The hint that proposes the nearest of some names. Once there are more
     /// diagnostics than are shown, it is not worth the search.
     pub(crate) fn near<'n>(
         &self,
-        name: &str,
+        name: &ast::Name,
         candidates: impl IntoIterator<Item = &'n str>,
-    ) -> Option<String> {
+    ) -> Option<Hint> {
         if self.diagnostics.len() > MAX_DIAGNOSTICS {
             return None;
         }
-        did_you_mean(name, candidates)
+        did_you_mean(&name.text, name.span, candidates)
     }
 
     /// The name of the module that a prefix stands for.
@@ -353,11 +360,10 @@ impl<'a> Names<'a> {
     /// The hint for a type that is not declared: the standard module that has it, or else the nearest of `others` and the declared types.
     pub(crate) fn missing_type_hint<'n>(
         &'n self,
-        name: &str,
+        name: &ast::Name,
         others: &[&'n str],
-    ) -> Option<String> {
-        let import = pasc_stdlib::module_of_type(name)
-            .map(|module| format!("add `use std.{module}` at the top of the file"));
+    ) -> Option<Hint> {
+        let import = pasc_stdlib::module_of_type(&name.text).map(Hint::import);
         let declared = self.record_names().filter(|name| !name.contains('.'));
         let near = self.near(name, others.iter().copied().chain(declared));
         near.or(import)

@@ -101,7 +101,7 @@ impl<'a> Names<'a> {
     }
 
     fn unknown_type(&mut self, name: &ast::Name) {
-        let hint = self.missing_type_hint(&name.text, &TYPE_NAMES);
+        let hint = self.missing_type_hint(name, &TYPE_NAMES);
         let fallback = "the types are `int`, `float`, `bool`, `text`, `bytes`, `address`, `duration`, \
                         `list<T>`, `set<T>`, `map<K, V>`, `ordered_set<T>`, `ordered_map<K, V>`, `option<T>`, \
                         tuples `(A, B)` and the program's records and enums";
@@ -109,7 +109,7 @@ impl<'a> Names<'a> {
         self.report(
             Diagnostic::new(&codes::UNKNOWN_TYPE, name.span, message)
                 .hint(fallback)
-                .maybe_hint(hint),
+                .advise(hint),
         );
     }
 

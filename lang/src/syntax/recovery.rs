@@ -70,9 +70,9 @@ impl<'s> Builder<'s> {
             Some(Token::Separator) if self.token_after(span) == Some(Token::LeftBrace) => {
                 Some("put the opening `{` on the same line")
             }
-            Some(Token::LeftBrace) if expected == ["."] => {
-                Some("put the record in parentheses: `(Point { … })`")
-            }
+            Some(Token::LeftBrace) if expected == ["."] => Some(
+                "put a record in parentheses: `(Point { … })`; write a variant after its enum: `Role.Leader`",
+            ),
             Some(_) if expected.len() <= 2 && expected.contains(&".") => {
                 Some("write the enum before its variant: `Role.Leader`")
             }

@@ -168,6 +168,9 @@ const READS_AND_WRITES: &[&str] = &[
     "xs.extend([1, 2]); xs += ys",
     "attempt { xs.push(1); store.log.push(1); fail }",
     "try_push(xs, 1)",
+    "lists.entry(0, []).push(1)",
+    "lists.entry(0, []) += [lists.entry(1, []).len()]",
+    "entries.entry(\"a\", Entry {}).data += \"more\"",
 ];
 
 /// Loops that change what they go over.

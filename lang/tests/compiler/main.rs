@@ -14,6 +14,7 @@ mod copy_warnings;
 mod costs;
 mod diagnostics;
 mod examples;
+mod fixes;
 mod format;
 mod limits;
 mod matches;

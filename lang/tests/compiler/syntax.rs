@@ -293,3 +293,15 @@ fn the_released_tree_holds_variables_branches_and_skips_as_lets() {
     assert_eq!(parsed.diagnostics, []);
     insta::assert_snapshot!("released_steps", pasc_lang::dump_tree(&parsed.program));
 }
+
+#[test]
+fn the_released_tree_holds_ranges_and_times_of_timers_as_calls() {
+    let text = "on Ask(m) { if m.n in 1..=5 { set alarm at m.time } }\n";
+    let parsed = pasc_lang::parse(&SourceFile::new("later.pasc", text));
+    assert_eq!(parsed.diagnostics, []);
+    let tree = pasc_lang::dump_tree(&parsed.program);
+    assert!(
+        tree.contains("range a..=b") && tree.contains("time until"),
+        "{tree}"
+    );
+}

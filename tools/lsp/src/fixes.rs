@@ -1,4 +1,4 @@
-//! Offers the edits that hints propose as quick fixes.
+//! Offers the compiler's edits as quick fixes.
 
 use crate::diagnostics::convert;
 use crate::workspace::Workspace;
@@ -31,7 +31,10 @@ pub(crate) fn quick_fixes(
                 .text
                 .range(place.span.start as usize..place.span.end as usize);
             Some(CodeAction {
-                title: format!("Write `{}`", fix.text.trim()),
+                title: match fix.text.trim() {
+                    "" => format!("Remove `{}`", place.file.slice(place.span)),
+                    code => format!("Write `{code}`"),
+                },
                 kind: Some(CodeActionKind::QUICKFIX),
                 diagnostics: Some(vec![shown.clone()]),
                 edit: Some(WorkspaceEdit::new(

@@ -144,12 +144,10 @@ impl Checker<'_> {
         // As on the command line, the module can be left out.
         let param = self.names.params.get(name.text.as_str());
         let Some(param) = param.or_else(|| Some(self.param_named(&name.text)?.1)) else {
-            let hint = self
-                .names
-                .near(&name.text, self.names.params.keys().copied());
+            let hint = self.names.near(name, self.names.params.keys().copied());
             let message = format!("there is no parameter `{}`", name.text);
             return self.reject(
-                Diagnostic::new(&codes::UNKNOWN_PARAMETER, name.span, message).maybe_hint(hint),
+                Diagnostic::new(&codes::UNKNOWN_PARAMETER, name.span, message).advise(hint),
             );
         };
         let (declared, ty) = (&param.declared.name, param.ty);

@@ -125,15 +125,12 @@ impl<'a> Checker<'a> {
                 .map(|it| it.name.text.clone()),
         );
         let hint = owner
-            .map(|it| self.how_to_write(it, &name.text))
-            .or_else(|| {
-                self.names
-                    .near(&name.text, known.iter().map(String::as_str))
-            });
+            .map(|it| self.how_to_write(it, &name.text, name.span))
+            .or_else(|| self.names.near(name, known.iter().map(String::as_str)));
         let usual = "a step can call `debug`, a `setup` or a function of the program";
-        let hint = hint.unwrap_or(usual.to_string());
+        let hint = hint.unwrap_or(usual.into());
         let message = format!("there is no setup `{}`", name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).advise(hint))
     }
 
     fn setup(&mut self, setup: &Setup, used: &ast::Name) -> Option<Checked> {
