@@ -3,7 +3,7 @@
 //! A damaged record is handed on as it is, and the machine refuses it. Where a length is damaged the reader
 //! looks for the next record, and says what it skipped.
 
-use crate::ahead::Ahead;
+use crate::bytes::ahead::Ahead;
 use crate::record::Record;
 use crate::unusable::Unusable;
 use pasc_vm::frame::{self, Frame};

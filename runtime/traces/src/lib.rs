@@ -2,11 +2,14 @@
 //!
 //! In: a file, a stream or lines of text. Out: [`Record`]s that the machine takes, values by their types,
 //! lines of JSON. What is written reads back as the same. Nothing is printed.
+//!
+//! Reading has four stages, each in a folder: `bytes`, `records`, `plan` and `convert`. Results leave through `output`.
 
-mod ahead;
 pub mod bounded;
+mod bytes;
 #[doc(hidden)]
 pub mod checksums;
+mod convert;
 #[doc(hidden)]
 pub mod doubt;
 #[doc(hidden)]
@@ -14,8 +17,6 @@ pub mod foreign;
 pub mod frames;
 #[doc(hidden)]
 pub mod inputs;
-#[doc(hidden)]
-pub mod intake;
 #[doc(hidden)]
 pub mod invisible;
 pub mod json;
@@ -26,11 +27,13 @@ pub mod literal;
 pub mod near;
 #[doc(hidden)]
 pub mod numbers;
-mod objects;
+mod output;
 mod parser;
+mod plan;
 pub mod random;
 mod reader;
 mod record;
+mod records;
 #[doc(hidden)]
 pub mod spelling;
 mod stream;
@@ -39,14 +42,15 @@ mod tally;
 pub mod text;
 mod time;
 mod unusable;
-mod window;
 
-pub use objects::Objects;
+#[doc(hidden)]
+pub use bytes::intake;
 pub use parser::Form;
 #[doc(hidden)]
 pub use parser::{Files, FinishedFile, Parser, Remarks, Step};
 pub use reader::Reader;
 pub use record::{MAX_TIME, Record, Whose};
+pub use records::objects::Objects;
 pub use summed::Output;
 pub use text::BYTE_ORDER_MARK;
 pub use unusable::{Problem, Unusable, brief, reason, shown};

@@ -1,7 +1,7 @@
 //! The keys of one line of a trace, before they are interpreted.
 
 use crate::json;
-use crate::json::members::{Members, Raw};
+use crate::records::members::{Members, Raw};
 use crate::time::{self, Zone};
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId};

@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 
 /// The bytes that are left to read. Each method returns `None` if they do not hold what it reads.
 #[derive(Clone, Copy)]
-pub(super) struct Cursor<'b>(pub(super) &'b [u8]);
+pub(crate) struct Cursor<'b>(pub(crate) &'b [u8]);
 
 impl<'b> Cursor<'b> {
     fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
@@ -17,38 +17,38 @@ impl<'b> Cursor<'b> {
         Some(*taken)
     }
 
-    pub(super) fn int(&mut self) -> Option<i64> {
+    pub(crate) fn int(&mut self) -> Option<i64> {
         self.take().map(i64::from_le_bytes)
     }
 
-    pub(super) fn float(&mut self) -> Option<Float> {
+    pub(crate) fn float(&mut self) -> Option<Float> {
         Float::from_bits(self.int()?.cast_unsigned())
     }
 
-    pub(super) fn tag(&mut self) -> Option<usize> {
+    pub(crate) fn tag(&mut self) -> Option<usize> {
         self.take().map(|[tag]| usize::from(tag))
     }
 
-    pub(super) fn bool(&mut self) -> Option<bool> {
+    pub(crate) fn bool(&mut self) -> Option<bool> {
         self.tag().filter(|tag| *tag < 2).map(|tag| tag == 1)
     }
 
     /// The size of a collection. Only a set or map can have an entry without bytes, and at most one.
-    pub(super) fn count(&mut self) -> Option<usize> {
+    pub(crate) fn count(&mut self) -> Option<usize> {
         let count = u32::from_le_bytes(self.take()?) as usize;
         (count <= self.0.len().max(1)).then_some(count)
     }
 
-    pub(super) fn bytes(&mut self) -> Option<&'b [u8]> {
+    pub(crate) fn bytes(&mut self) -> Option<&'b [u8]> {
         let length = self.count()?;
         self.0.split_off(..length)
     }
 
-    pub(super) fn text(&mut self) -> Option<&'b str> {
+    pub(crate) fn text(&mut self) -> Option<&'b str> {
         str::from_utf8(self.bytes()?).ok()
     }
 
-    pub(super) fn value(&mut self, types: &TypeTable, ty: TypeId) -> Option<Value> {
+    pub(crate) fn value(&mut self, types: &TypeTable, ty: TypeId) -> Option<Value> {
         Some(match types.get(ty)? {
             Type::Int => Value::Int(self.int()?),
             Type::Duration => Value::Duration(self.int()?),
@@ -97,7 +97,7 @@ impl<'b> Cursor<'b> {
 }
 
 /// Compares the values at the start of two cursors, as the language's `<` does.
-pub(super) fn compare(
+pub(crate) fn compare(
     types: &TypeTable,
     ty: TypeId,
     mut left: Cursor,
@@ -110,17 +110,17 @@ pub(super) fn compare(
     }
 }
 
-pub(super) fn push_count(count: usize, out: &mut Vec<u8>) {
+pub(crate) fn push_count(count: usize, out: &mut Vec<u8>) {
     out.extend((count as u32).to_le_bytes());
 }
 
-pub(super) fn push_bytes(bytes: &[u8], out: &mut Vec<u8>) {
+pub(crate) fn push_bytes(bytes: &[u8], out: &mut Vec<u8>) {
     push_count(bytes.len(), out);
     out.extend_from_slice(bytes);
 }
 
 /// Keeps the order of maps and sets.
-pub(super) fn push_value(value: &Value, out: &mut Vec<u8>) {
+pub(crate) fn push_value(value: &Value, out: &mut Vec<u8>) {
     let parts = match value {
         Value::Int(int) | Value::Duration(int) => return out.extend(int.to_le_bytes()),
         Value::Float(float) => return out.extend(float.to_bits().to_le_bytes()),

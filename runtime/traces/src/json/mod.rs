@@ -19,16 +19,10 @@
 //! Reading back what was written gives the same value. A key that occurs twice is refused, where
 //! other readers take the last.
 
-mod body;
-#[doc(hidden)]
-pub(crate) mod members;
+pub(crate) mod body;
 pub(crate) mod parse;
-pub(crate) mod places;
-pub(crate) mod provenance;
 pub(crate) mod read;
-pub(crate) mod rules;
-pub(crate) mod typed;
-mod write;
+pub(crate) mod write;
 
 #[doc(hidden)]
 pub use crate::spelling::dates::is_date;

@@ -2,8 +2,8 @@
 
 use super::body::Cursor;
 use super::parse::{MAX_PARTS, parse};
-use super::rules::Rules;
-use super::typed::{Context, Origin, Typed};
+use crate::convert::{Context, Origin, Typed};
+use crate::plan::Rules;
 use pasc_vm::program::FieldDefault;
 use pasc_vm::types::{TypeId, TypeTable};
 use pasc_vm::{Program, Value};

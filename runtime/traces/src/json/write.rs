@@ -1,8 +1,8 @@
 //! Writes JSON by type, straight from the bytes of a value.
 
 use super::body::{Cursor, compare, push_value};
-use super::places::Places;
 use crate::numbers::{confirm, push_float, push_int};
+use crate::output::places::Places;
 use crate::spelling::dates::{self, is_date};
 use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
@@ -375,12 +375,12 @@ fn separate(index: usize, out: &mut String) {
 }
 
 /// Whether an option that holds values of the type names them, so that `null` stays clear.
-pub(super) fn is_named(types: &TypeTable, content: TypeId) -> bool {
+pub(crate) fn is_named(types: &TypeTable, content: TypeId) -> bool {
     matches!(types.get(content), Some(Type::Option { .. }))
 }
 
 /// Whether maps with these keys are JSON objects.
-pub(super) fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
+pub(crate) fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
     matches!(
         types.get(key),
         Some(Type::Int | Type::Bool | Type::Text | Type::Address)

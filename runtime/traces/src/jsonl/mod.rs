@@ -14,17 +14,17 @@ mod values;
 
 pub(crate) use values::fits_if_open;
 
-use crate::json::rules::Rules;
-use crate::json::typed::{Context, Origin};
+use crate::bytes::window::MAX_JSON_BYTES;
+use crate::convert::{Context, Origin};
 use crate::json::{self, Style};
 use crate::line::{Object, Time, find_message, record_name};
 use crate::near::did_you_mean;
 use crate::numbers;
+use crate::plan::Rules;
 use crate::record::{Record, Whose};
 use crate::spelling::times::Durations;
 use crate::text::Encoding;
 use crate::unusable::brief;
-use crate::window::MAX_JSON_BYTES;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::program::marks::Marks;

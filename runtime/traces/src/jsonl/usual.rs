@@ -3,11 +3,11 @@
 //! It gives `None` for any other line, and for a wrong one. The caller then parses the whole line, which gives the precise error.
 
 use super::values::encode_open_text;
+use crate::convert::{Context, Origin, Typed};
 use crate::json::parse::{Key, MAX_PARTS};
-use crate::json::rules::Rules;
-use crate::json::typed::{Context, Origin, Typed};
 use crate::line::find_message;
 use crate::numbers;
+use crate::plan::Rules;
 use pasc_vm::Program;
 use pasc_vm::types::TypeId;
 use serde::de::{Deserializer, Error, MapAccess, Visitor};

@@ -1,9 +1,9 @@
 //! Encodes the `body` or `key` of a line: strictly, or by the rules for open messages.
 
+use crate::convert::{Context, Origin};
 use crate::json;
-use crate::json::rules::{FieldOptions, Rules};
-use crate::json::typed::{Context, Origin};
 use crate::line::{Object, find_message};
+use crate::plan::{FieldOptions, Rules};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::TypeId;

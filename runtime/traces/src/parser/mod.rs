@@ -9,19 +9,19 @@ mod foreign;
 
 pub use finished::FinishedFile;
 
+use crate::bytes::window::Window;
 use crate::doubt::Doubt;
-use crate::foreign::messages::Messages;
 use crate::foreign::{Options, Records};
 use crate::frames::{self, Frames};
 use crate::intake::{self, Opener};
-use crate::json::rules::Rules;
 use crate::jsonl;
-use crate::objects::Objects;
+use crate::plan::Rules;
+use crate::plan::messages::Messages;
 use crate::record::{Record, Whose};
+use crate::records::objects::Objects;
 use crate::stream::Stream;
 use crate::tally::{SharedTally, Tally};
 use crate::unusable::{Problem, Unusable, shown};
-use crate::window::Window;
 use finished::Finished;
 use pasc_vm::frame::Frame;
 use std::collections::VecDeque;

@@ -8,12 +8,12 @@ mod arrays;
 mod objects;
 mod open;
 
-use super::body::{Cursor, compare, push_bytes, push_value};
-use super::members::Raw;
-use super::read::describe;
-use super::write::{is_decimal, is_named};
+use crate::json::body::{Cursor, compare, push_bytes, push_value};
+use crate::json::read::describe;
+use crate::json::write::{is_decimal, is_named};
 use crate::near::did_you_mean;
 use crate::numbers;
+use crate::records::members::Raw;
 use crate::spelling::dates::{self, is_date};
 use crate::spelling::{self, Unreadable, cited, names};
 use crate::time::{self, Zone};

@@ -33,7 +33,7 @@ impl<'s> Places<'s> {
 
     /// Pads the number that `out` has from `start` on. A float such as `inf` or `1e300` stays as it is.
     #[inline]
-    pub(super) fn pad(self, start: usize, out: &mut String) {
+    pub(crate) fn pad(self, start: usize, out: &mut String) {
         if self.count == 0 || out[start..].contains(char::is_alphabetic) {
             return;
         }

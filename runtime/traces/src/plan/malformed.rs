@@ -1,9 +1,9 @@
 //! Turns a malformed record into the message of `--malformed-as`.
 
-use super::{FieldOptions, find_message};
-use crate::json::provenance::Fact;
-use crate::json::rules::Rules;
-use crate::json::typed::{Context, Origin, Typed};
+use crate::convert::{Context, Origin, Typed};
+use crate::foreign::{FieldOptions, find_message};
+use crate::plan::Rules;
+use crate::plan::provenance::Fact;
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 

@@ -4,20 +4,20 @@ use super::cells::{Cells, Flaw};
 use super::charset::Charset;
 use super::footer::Footer;
 use super::header::{self, Layout, Wanted};
-use super::malformed::Malformed;
 use super::totals::Totals;
 use super::{Checks, Found, Member, Options, Raw, counted};
+use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
 use crate::doubt::{Cause, Doubt};
+use crate::plan::malformed::Malformed;
 use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
-use crate::window::Window;
 use smallvec::SmallVec;
 use std::io::BufRead;
 
 /// The start of the name of a column that has none.
-pub(super) const NUMBERED: &str = "column_";
+pub(crate) const NUMBERED: &str = "column_";
 /// Looking for a header in another order takes quadratic time.
 const MAX_COMPARED_NAMES: usize = 200;
 

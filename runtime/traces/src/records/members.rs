@@ -1,6 +1,6 @@
 //! The fields of a record as a file has them: names, and values that are still text. Every format produces these.
 
-use super::parse::Key;
+use crate::json::parse::Key;
 use crate::spelling::{cited, names};
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, Visitor};
 use serde_json::value::RawValue;
@@ -128,14 +128,14 @@ pub(crate) fn follow<'t>(
 }
 
 /// The index of the column that a number from 1 stands for. In a table, this wins over a column that has the number as its name.
-pub(super) fn position(members: &[Member], number: &str) -> Option<usize> {
+pub(crate) fn position(members: &[Member], number: &str) -> Option<usize> {
     let index = number.parse::<usize>().ok()?.checked_sub(1)?;
     (matches!(members.get(index)?.value, Raw::Cell { .. }) && !number.starts_with('+'))
         .then_some(index)
 }
 
 #[cold]
-pub(super) fn both_match(members: &[Member], pair: [usize; 2], wanted: &str) -> String {
+pub(crate) fn both_match(members: &[Member], pair: [usize; 2], wanted: &str) -> String {
     match pair.map(|index| cited(&members[index].name)) {
         [first, second] if first == second => format!("{first} occurs twice"),
         [first, second] => format!("both {first} and {second} match `{wanted}`"),

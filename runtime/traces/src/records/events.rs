@@ -2,13 +2,13 @@
 //!
 //! One pass over a record finds its end and its members. [`Objects`] knows the punctuation between records.
 
-use super::malformed::Malformed;
 use super::{Checks, Found, Member, Members};
+use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
-use crate::objects::{Fault, Nesting, Next, Objects};
+use crate::plan::malformed::Malformed;
+use crate::records::objects::{Fault, Nesting, Next, Objects};
 use crate::spelling::{cited, names};
 use crate::unusable::Problem;
-use crate::window::Window;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use serde_json::Deserializer;
 use std::io::{self, BufRead, ErrorKind};
@@ -225,7 +225,7 @@ impl Events {
 
     /// Reads a key or value of an outer object.
     fn value<T: DeserializeOwned>(&mut self, input: &mut impl BufRead) -> io::Result<T> {
-        let mut peek = crate::window::Peek {
+        let mut peek = crate::bytes::window::Peek {
             window: &mut self.objects.window,
             input,
             count: 0,

@@ -5,7 +5,7 @@
 
 use super::{Column, Rules, Table, is_row};
 use crate::doubt::{Cause, Doubt};
-use crate::json::members::Member;
+use crate::records::members::Member;
 use crate::spelling::{as_argument, cited, names};
 use pasc_vm::types::TypeTable;
 use std::collections::HashSet;

@@ -3,9 +3,11 @@
 //! [`Rules`] also remember what each field has shown so far. That can lead to an error or a doubt, but never changes how a value is read.
 
 mod absent;
+pub(crate) mod malformed;
+pub(crate) mod messages;
+pub(crate) mod provenance;
 
-use super::members::{Member, Raw, both_match, follow, position};
-use super::provenance::{Fact, Provenance};
+use crate::records::members::{Member, Raw, both_match, follow, position};
 use crate::spelling::dates::{self, Date};
 use crate::spelling::numbers::{Mark, Number};
 use crate::spelling::times::{self, DateOrder};
@@ -13,6 +15,7 @@ use crate::spelling::{Setting, Spelling, Unreadable, cited, names};
 use absent::Offered;
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId, TypeTable};
+use provenance::{Fact, Provenance};
 use smallvec::SmallVec;
 use std::cell::{Cell, OnceCell, RefCell};
 
@@ -60,17 +63,17 @@ pub(crate) struct Column {
     name: String,
     /// The member that an option gives to this field.
     pub(crate) source: Option<String>,
-    pub(super) spelling: Spelling,
+    pub(crate) spelling: Spelling,
     /// Set if the source is `@line` or the like.
     pub(crate) fact: Option<Fact>,
     /// Whether a record of the present file has had it.
-    pub(super) is_in_file: Cell<bool>,
+    pub(crate) is_in_file: Cell<bool>,
     /// Whether an earlier file has had it, or a doubt has reported it.
     is_accounted_for: Cell<bool>,
     /// The sum of its numbers in the present file, and how many of them were not zero.
     sum: Cell<(f64, u64)>,
     /// How often its default took the place of an empty value.
-    pub(super) defaults: Cell<u64>,
+    pub(crate) defaults: Cell<u64>,
     mark: Cell<Option<Mark>>,
     order: Cell<Option<DateOrder>>,
 }
@@ -184,7 +187,7 @@ impl Rules {
 
     /// Adds a number to the sum of its field, which helps to recognise a line of totals.
     #[inline]
-    pub(super) fn add_up(&self, column: &Column, number: f64) {
+    pub(crate) fn add_up(&self, column: &Column, number: f64) {
         const TOLERANCE: f64 = 1e-9;
         let (sum, terms) = column.sum.get();
         if (number - sum).abs() < TOLERANCE * number.abs() {
@@ -304,7 +307,7 @@ impl Column {
     }
 
     /// `text` is that of `raw`, without the spaces around it.
-    pub(super) fn number<'t>(
+    pub(crate) fn number<'t>(
         &self,
         raw: Raw,
         text: &'t str,
@@ -323,7 +326,7 @@ impl Column {
             .ok_or(Unreadable::MixedMarks)
     }
 
-    pub(super) fn date(&self, text: &str) -> Result<Date, Unreadable> {
+    pub(crate) fn date(&self, text: &str) -> Result<Date, Unreadable> {
         let (date, order) = dates::read(text, &self.spelling)?;
         agrees(&self.order, order)
             .then_some(date)

@@ -3,7 +3,7 @@
 //! csv-core finds where each cell ends. It accepts any input, so this file adds the check that a stray quote swallows no rows.
 
 use super::{MAX_RECORD_BYTES, TableOptions};
-use crate::json::members::MAX_MEMBERS;
+use crate::records::members::MAX_MEMBERS;
 use csv_core::{ReadFieldResult, ReaderBuilder, Terminator};
 use std::ops::Range;
 

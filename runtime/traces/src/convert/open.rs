@@ -4,11 +4,11 @@
 //! program does not declare is never parsed. Collections go back to the parent module, which hands each element to this one.
 
 use super::{Mismatch, Outcome, Typed, refuse};
-use crate::json::members::{Member, Members, Raw, listed, minified};
-use crate::json::provenance::Fact;
-use crate::json::rules::{Column, Rules};
 use crate::json::write::is_decimal;
 use crate::numbers;
+use crate::plan::provenance::Fact;
+use crate::plan::{Column, Rules};
+use crate::records::members::{Member, Members, Raw, listed, minified};
 use crate::spelling::dates::is_date;
 use crate::spelling::{self, Unreadable, cited};
 use pasc_vm::types::Type;

@@ -3,10 +3,10 @@
 //! Only the current object is in memory, whatever the layout. Valid JSON is read by its grammar alone. Indentation
 //! matters only after a syntax error, to find where the malformed object ends and the next one starts.
 
+use crate::bytes::window::{Peek, Window};
 use crate::json::parse::{self, SyntaxError};
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
-use crate::window::{Peek, Window};
 use serde_json::Value as Json;
 use std::io::{self, BufRead};
 

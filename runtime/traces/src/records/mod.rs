@@ -1,95 +1,41 @@
-//! Other systems' files, in stages: bytes ([`Stream`]), then records ([`Records`]), then frames (`messages.rs`).
+//! The second stage of reading: finds the records of a table or of JSON, and their members, whose values are still text.
 //!
-//! A format only finds records and their fields. Each stage depends only on its input and its own state, so two instances can run side
-//! by side. No stage waits for a byte after the record that it returns. `docs/reference/files.md` has the rules.
+//! A reader depends only on its input and its own state, so two instances can run side by side. None waits for a byte after the record
+//! that it returns.
 
 mod cells;
 mod charset;
 mod events;
 mod footer;
 mod header;
-pub(crate) mod malformed;
-pub(crate) mod messages;
-mod table;
+#[doc(hidden)]
+pub(crate) mod members;
+pub(crate) mod objects;
+pub(crate) mod table;
 mod totals;
-mod write;
 
-pub use crate::json::members::{Member, Members, Raw, minified};
-pub use crate::json::rules::FieldOptions;
-pub use crate::stream::Stream;
-pub use encoding_rs::Encoding;
 pub use header::{Layout, Wanted};
-pub use messages::{find_message, named};
-pub use write::{CsvWriter, Looks};
 
+use crate::bytes::window::Window;
 use crate::checksums;
 use crate::doubt::Doubt;
+use crate::foreign::{Options, TableOptions};
+use crate::plan::malformed::Malformed;
 use crate::spelling::names;
+use crate::stream::Stream;
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
-use crate::window::Window;
 use events::Events;
-use malformed::Malformed;
+use members::{Member, Members, Raw};
 use std::io::{self, BufRead};
 use table::Table;
 
 /// The most bytes of one record, and of the empty lines between two.
 const MAX_RECORD_BYTES: usize = 32 << 20;
 
-/// How to read the files of a run.
-#[derive(Clone, Default, Debug)]
-pub struct Options {
-    /// The message that every record becomes.
-    pub message: Option<String>,
-    /// The field that names each record's message.
-    pub type_field: Option<String>,
-    /// The message that every malformed record becomes.
-    pub malformed_as: Option<String>,
-    /// The fields that together give the time, such as a date and a time of day.
-    pub time_fields: Vec<String>,
-    pub sender_field: Option<String>,
-    /// The object that holds the message's fields.
-    pub body_field: Option<String>,
-    /// The path to the array of records inside a JSON object.
-    pub records: Option<String>,
-    pub encoding: Option<&'static Encoding>,
-    pub table: TableOptions,
-    pub fields: FieldOptions,
-}
-
-#[derive(Clone, Default, Debug)]
-pub struct TableOptions {
-    pub delimiter: Option<u8>,
-    /// The number of lines above the header, or above the first row if there is no header.
-    pub skipped_lines: Option<u64>,
-    pub has_no_header: bool,
-    pub has_no_quotes: bool,
-    pub keeps_spaces: bool,
-    /// Whether a row may leave out the empty cells at its end.
-    pub has_short_rows: bool,
-    /// The start of the line at which the table ends.
-    pub footer: Option<String>,
-}
-
-impl Options {
-    /// Whether the files hold other systems' records, and not traces.
-    pub fn is_foreign(&self) -> bool {
-        self.message.is_some() || self.type_field.is_some()
-    }
-
-    /// The columns that give the type, sender, body and time.
-    pub(crate) fn envelope(&self) -> impl Iterator<Item = &str> {
-        let single = [&self.type_field, &self.sender_field, &self.body_field];
-        single
-            .into_iter()
-            .flatten()
-            .chain(&self.time_fields)
-            .map(String::as_str)
-    }
-}
-
 /// One record of a file.
 pub struct Found<'r, 't> {
+    /// Its fields, in the order of the file.
     pub members: &'r [Member<'t>],
     /// The whole record, as it is written, but without a check.
     pub text: &'t [u8],

@@ -1,8 +1,8 @@
 //! Writes messages as JSON objects, or as rows of CSV with one column for each field. A field with parts of its own becomes JSON in its cell.
 
-use super::Raw;
-use crate::json::places::Places;
 use crate::json::{self, Style};
+use crate::output::places::Places;
+use crate::records::members::Raw;
 use crate::spelling::numbers::Number;
 use crate::spelling::times::Durations;
 use pasc_vm::types::{Type, TypeId, TypeTable};

@@ -1,14 +1,14 @@
 //! Turns records into inputs: finds the message, time and sender of each, and builds its frame.
 
 use super::malformed::{Malformed, MalformedAs};
-use super::{Found, Member, Options, Raw, Wanted};
-use crate::json::members::{follow, listed};
-use crate::json::provenance::Fact;
-use crate::json::rules::{Column, Rules};
-use crate::json::typed::{Context, Origin, Typed, missing};
+use crate::convert::{Context, Origin, Typed, missing};
+use crate::foreign::{Found, Member, Options, Raw, Wanted};
 use crate::line::record_name;
 use crate::near::did_you_mean;
+use crate::plan::provenance::Fact;
+use crate::plan::{Column, Rules};
 use crate::record::{Record, Whose};
+use crate::records::members::{follow, listed};
 use crate::spelling::{cited, names};
 use crate::unusable::Unusable;
 use pasc_vm::Program;
@@ -159,7 +159,7 @@ impl<'p> Messages<'p> {
         let mut wanted: Vec<Wanted> = Vec::new();
         for (name, is_required) in envelope.chain(fields) {
             let is_position = name
-                .trim_start_matches(super::table::NUMBERED)
+                .trim_start_matches(crate::records::table::NUMBERED)
                 .bytes()
                 .all(|byte| byte.is_ascii_digit());
             if !is_position && !wanted.iter().any(|other| names::alike(&other.name, name)) {

@@ -7,9 +7,9 @@ mod title;
 
 use super::TableOptions;
 use super::cells::Cells;
+use crate::bytes::window::Window;
 use crate::spelling::numbers::Number;
 use crate::spelling::{Spelling, Unreadable, names, times};
-use crate::window::Window;
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::io::{self, BufRead};
@@ -23,8 +23,8 @@ const DELIMITERS: [u8; 4] = *b",|;\t";
 
 /// A column that the program reads.
 pub struct Wanted {
-    pub(super) name: String,
-    pub(super) is_required: bool,
+    pub(crate) name: String,
+    pub(crate) is_required: bool,
 }
 
 /// Where a table starts, and how its rows are split.
