@@ -118,7 +118,7 @@ enum Command {
     Restore(node::backup::RestoreArgs),
     /// Say which of several backups and directories holds all writes of the others
     Compare(node::compare::CompareArgs),
-    /// Write the data of a backup or a stopped node as JSON Lines
+    /// Write the data of a backup, a stopped node or a job as JSON Lines
     Dump(node::backup::DumpArgs),
     /// Check the files of Apache ZooKeeper, export data for it, or confirm fewer members
     Zookeeper(node::zookeeper::ZookeeperArgs),

@@ -44,7 +44,7 @@ pub(super) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
         arguments: Vec::new(),
         only: only(args)?,
         piped_input: is_piped.then(read_stdin).transpose()?,
-        writes_files: !job.outputs.is_empty(),
+        writes_files: !job.outputs.is_empty() || job.state.is_some(),
         seed: args.seed.unwrap_or(0),
         threads: args.threads.map_or(processors, usize::from),
     };
@@ -52,6 +52,9 @@ pub(super) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
     let mut has_failed = false;
     for &mode in &args.mode {
         settings.arguments = arguments(args, mode, settings.writes_files);
+        if job.state.as_ref().is_some_and(|state| !state.exists()) {
+            settings.arguments.push("--new-state".into());
+        }
         let trials = campaign(&settings, samples, mode.label())?;
         say(table(&trials));
         has_failed |= say_failures(&trials);

@@ -118,7 +118,7 @@ pub(crate) struct RestoreArgs {
 
 #[derive(Args)]
 pub(crate) struct DumpArgs {
-    /// A backup, or the directory of a stopped node
+    /// A backup, the directory of a stopped node, or the state of a job
     source: PathBuf,
     /// The file to write; `-` writes to stdout
     #[arg(default_value = "-")]
@@ -133,6 +133,13 @@ pub(crate) struct DumpArgs {
 
 /// Writes the data of a process as JSON Lines.
 pub(crate) fn dump(args: &DumpArgs) -> Result<Code, Failed> {
+    if pasc_job::state::format::is_state(&args.source) {
+        return pasc_run::commands::dump::dump(&pasc_run::commands::dump::DumpArgs {
+            source: args.source.clone(),
+            output: args.output.clone(),
+            replace: args.replace,
+        });
+    }
     let request = DumpRequest {
         source: &args.source,
         address: args.of.as_deref(),

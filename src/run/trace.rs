@@ -157,7 +157,7 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
             };
             let reading = Reading {
                 sources: vec![source],
-                folder: PathBuf::new(),
+                ..Reading::default()
             };
             convert_files(whose, &reading, &args.output, args.skip_malformed)
         }),

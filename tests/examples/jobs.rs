@@ -30,7 +30,13 @@ fn a_bare_run_gives_the_tables_in_the_readme() {
     for name in examples_with("pasc.toml") {
         let copy = folder(&format!("example_job_{name}"));
         copy_folder(&root().join(home(&name)), &copy);
-        let mut texts = vec![must(&copy, &["run"]).out];
+        let has_state = content(&in_home(&name, "pasc.toml")).contains("\nstate = ");
+        let first_run: &[&str] = if has_state {
+            &["run", "--new-state"]
+        } else {
+            &["run"]
+        };
+        let mut texts = vec![must(&copy, first_run).out];
         texts.extend(
             copy.read_dir()
                 .unwrap()

@@ -133,7 +133,9 @@ impl FileKind<'_> {
                 start.starts_with("Time goes down.") || has_markup("</style></head>\n<body><h1>")
             }
             FileKind::Dump => first_is(&|first| {
-                first.contains_key("pasc_dump") || has_keys(first, &["variable"], &["key", "value", "element"])
+                first.contains_key("pasc_dump")
+                    || first.contains_key("pasc_state")
+                    || has_keys(first, &["variable"], &["key", "value", "element"])
             }),
             FileKind::ExpectedOutputs => match first_object(path) {
                 Some(first) => is_expectation(&first),

@@ -61,24 +61,14 @@ impl<'p, M: Mode> Host<'p, M> {
         Ok(Host::of(whose, Process::start_verified(program, options)?))
     }
 
-    /// Continues from a saved state, which may be of another version. Its inputs and outputs are counted from 1 again.
+    /// Continues from a saved state, which may be of another version.
     #[doc(hidden)]
     pub fn resume(
         Origin { whose, options }: Origin<'p>,
         state: Image,
     ) -> Result<Host<'p, M>, RecoverError> {
-        /// The words of the state that count inputs and outputs.
-        const COUNTERS: [usize; 2] = [5, 7];
         let mut process =
             Recovery::of_image(verified(whose.program)?, options, state)?.finish(Released::Lost)?;
-        for (word, count) in COUNTERS
-            .into_iter()
-            .zip([process.last_input().0, process.sent()])
-        {
-            for bit in (0..u64::BITS).filter(|bit| count >> bit & 1 == 1) {
-                (0..2).for_each(|copy| _ = process.flip(Location::State { copy, word }, bit));
-            }
-        }
         let (timers, has_started) = (
             Timers::new(&process.armed_timers().map_err(RecoverError::Failure)?),
             process.has_started(),
@@ -89,6 +79,22 @@ impl<'p, M: Mode> Host<'p, M> {
             starts: host.starts && !has_started,
             ..host
         })
+    }
+
+    /// Counts the inputs and outputs of a saved state from 1 again.
+    #[doc(hidden)]
+    pub fn reset_counts(&mut self) {
+        /// The words of the state that count inputs and outputs.
+        const COUNTERS: [usize; 2] = [5, 7];
+        let process = &mut self.process;
+        for (word, count) in COUNTERS
+            .into_iter()
+            .zip([process.last_input().0, process.sent()])
+        {
+            for bit in (0..u64::BITS).filter(|bit| count >> bit & 1 == 1) {
+                (0..2).for_each(|copy| _ = process.flip(Location::State { copy, word }, bit));
+            }
+        }
     }
 
     fn of(whose: Whose<'p>, mut process: Process<M>) -> Host<'p, M> {

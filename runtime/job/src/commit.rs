@@ -1,4 +1,4 @@
-//! Replaces a result file in one step, and only with bytes that both sides have made.
+//! Replaces a result or a state in one step, and only with bytes that both sides have made.
 //!
 //! A *draft* grows beside its place, under a hidden name. The first side supplies its bytes and its name. The second side reads it back
 //! by its own name for it, and compares it with its own checksum. The hidden name is the same in every run, and the run that writes it
@@ -103,29 +103,47 @@ impl Draft {
             .file
             .set_len(0)
             .map_err(|error| draft.failed(&error))?;
-        match draft.names[0].place.metadata() {
-            Ok(old) => system::resemble(&draft.file, &old),
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
-            Err(error) => return Err(draft.failed(&error)),
-        }
+        draft.resemble(&draft.names[0].place)?;
         Ok(draft)
     }
 
-    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<(), Failed> {
-        // A damaged descriptor could be that of stdout.
-        self.check_name()?;
-        let written = self.file.write_all(bytes);
-        written.map_err(|error| self.failed(&error))
+    /// Takes the owner and the permissions of a file, if that exists.
+    pub(crate) fn resemble(&self, model: &Path) -> Result<(), Failed> {
+        match model.metadata() {
+            Ok(model) => system::resemble(&self.file, &model),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            Err(error) => return Err(self.failed(&error)),
+        }
+        Ok(())
     }
 
-    /// Syncs the draft, and reads it back.
+    pub(crate) fn write(&mut self, bytes: &[u8]) -> Result<(), Failed> {
+        self.fill(|file| file.write_all(bytes))
+    }
+
+    pub(crate) fn fill(
+        &mut self,
+        write: impl FnOnce(&mut dyn Write) -> io::Result<()>,
+    ) -> Result<(), Failed> {
+        // A damaged descriptor could be that of stdout.
+        self.check_name()?;
+        write(&mut self.file).map_err(|error| self.failed(&error))
+    }
+
+    /// Syncs the draft, and reads it by the second side's name.
+    pub(crate) fn read_back<T>(
+        &self,
+        read: impl FnOnce(&mut File) -> io::Result<T>,
+    ) -> Result<T, Failed> {
+        let synced = self.file.sync_all();
+        let found = synced.and_then(|()| read(&mut File::open(&self.names[1].draft)?));
+        found.map_err(|error| self.failed(&error))
+    }
+
+    /// Checks that the disk has exactly these bytes.
     pub(crate) fn seal(&self, expected: &Sum) -> Result<(), Failed> {
         let mut found = Sum::default();
-        let mut read_back = || {
-            self.file.sync_all()?;
-            io::copy(&mut File::open(&self.names[1].draft)?, &mut found)
-        };
-        read_back().map_err(|error| self.failed(&error))?;
+        self.read_back(|file| io::copy(file, &mut found))?;
         if found.value() != expected.value() {
             return Err(DAMAGED.into());
         }

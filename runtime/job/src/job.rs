@@ -1,9 +1,9 @@
 //! The description of a run, whether it comes from the command line, a job file or the first line of a snapshot.
 
-use crate::options::JobArgs;
 use crate::options::files::FileArgs;
 use crate::options::printing::{Format, PrintArgs};
 use crate::options::schedule::TimersBy;
+use crate::options::{HistoryArgs, JobArgs};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
 use std::path::{Path, PathBuf};
@@ -18,6 +18,8 @@ pub struct Job {
     /// At least one, in the order in which they run.
     pub inputs: Vec<Input>,
     pub outputs: Vec<Output>,
+    /// The file that carries the state from one run to the next.
+    pub state: Option<PathBuf>,
 }
 
 /// Files that are read in the same way.
@@ -26,6 +28,7 @@ pub struct Input {
     /// At least one.
     pub files: Vec<PathBuf>,
     pub args: FileArgs,
+    pub history: HistoryArgs,
 }
 
 /// The file for one type of message.
@@ -46,8 +49,10 @@ impl Job {
             inputs: vec![Input {
                 files,
                 args: args.recorded.files.clone(),
+                history: HistoryArgs::default(),
             }],
             outputs: Vec::new(),
+            state: None,
             args,
         }
     }

@@ -22,4 +22,5 @@ pub mod plan;
 pub mod printer;
 pub mod replay;
 pub mod schedule;
+pub mod state;
 pub mod world;

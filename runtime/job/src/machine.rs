@@ -11,7 +11,7 @@ use pasc_vm::mirror::{Difference, Mirror};
 use pasc_vm::process::{Batch, End, Owner};
 use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
-use pasc_vm::record::stream::Image;
+use pasc_vm::record::stream::{Head, Image, Tail};
 use pasc_vm::recovery::RecoverError;
 use pasc_vm::{Lockstep, Plain, Program, Value};
 
@@ -91,6 +91,12 @@ pub trait Process<'p> {
     fn armed_timers(&mut self) -> Result<Vec<u8>, Failure>;
     /// The ordinal of the last committed input and the number of outputs, as the state has them.
     fn last_input_and_outputs(&mut self) -> (u64, u64);
+    /// Counts the inputs and outputs of a saved state from 1 again.
+    fn reset_counts(&mut self);
+    /// A sentence for each step that it took to take a saved state over.
+    fn take_story(&mut self) -> Vec<String>;
+    /// The words come from the first copy, and the checksum from the last.
+    fn snapshot_parts(&mut self) -> Result<(Head, &[u64], Tail), Failure>;
     fn commits(&self) -> u64;
     /// The limit that an `attempt` has caught in the last input.
     fn caught_limit(&mut self) -> Option<ErrorCode>;
@@ -178,6 +184,18 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
 
     fn last_input_and_outputs(&mut self) -> (u64, u64) {
         (self.process.last_input().0, self.process.sent())
+    }
+
+    fn reset_counts(&mut self) {
+        Host::reset_counts(self);
+    }
+
+    fn take_story(&mut self) -> Vec<String> {
+        self.process.take_story()
+    }
+
+    fn snapshot_parts(&mut self) -> Result<(Head, &[u64], Tail), Failure> {
+        self.process.snapshot_parts()
     }
 
     fn caught_limit(&mut self) -> Option<ErrorCode> {

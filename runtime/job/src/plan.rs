@@ -8,6 +8,7 @@ use crate::options::params::{limits, params};
 use crate::options::printing::{Format, PrintArgs};
 use crate::options::schedule::TimersBy;
 use crate::printer::{Printer, Printing};
+use crate::state::Carried;
 use pasc_console::exit::Failed;
 use pasc_console::file_kind::FileKind;
 use pasc_console::output::{names_descriptor, protect_inputs};
@@ -37,6 +38,10 @@ pub struct Plan {
     pub until: Option<u64>,
     /// The time of the saved state that the first process continues from.
     pub resumed_at: Option<u64>,
+    /// Whether a later run would fire the timers that this one leaves.
+    pub keeps_timers: bool,
+    /// The state of a job, once it has been [opened](crate::state::open).
+    pub state: Option<Carried>,
     pub policy: Policy,
     pub stdout: Printing,
     pub results: Vec<ResultFile>,
@@ -109,6 +114,8 @@ impl Plan {
             advance_us: 0,
             until: None,
             resumed_at: None,
+            keeps_timers: false,
+            state: None,
             policy: Policy::default(),
             stdout: Printing::default(),
             results: Vec::new(),
@@ -154,6 +161,8 @@ impl Plan {
             advance_us: args.schedule.advance.as_deref().map_or(Ok(0), advance_us)?,
             until: args.schedule.until,
             resumed_at: None,
+            keeps_timers: job.state.is_some(),
+            state: None,
             policy: Policy::of(job),
             stdout: printing(format, args.only.clone(), &job.args.print)?,
             results: results.collect::<Result<_, Failed>>()?,
@@ -162,6 +171,10 @@ impl Plan {
             reports: Reports::default(),
             subjects,
         })
+    }
+
+    pub(crate) fn saves_state(&self) -> bool {
+        self.state.is_some() && self.delivery == Delivery::Commit
     }
 
     pub fn processes(&self) -> Vec<Whose<'_>> {
@@ -184,6 +197,7 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
     Ok(Reading {
         sources: sources.collect::<Result<_, Failed>>()?,
         folder: folder.map(Path::to_owned).unwrap_or_default(),
+        ..Reading::default()
     })
 }
 

@@ -42,6 +42,14 @@ causes! {
     TotalsRow = "totals-row",
     /// An input has the same file or content twice.
     DuplicateFile = "duplicate-file",
+    /// The state has a file's content under another name.
+    CopiedFile = "copied-file",
+    /// The state has other content under a file's name.
+    ChangedFile = "changed-file",
+    /// A file is one that the state has, with more records.
+    GrownFile = "grown-file",
+    /// The state has all files already.
+    NothingNew = "nothing-new",
     /// A record is older than the one before it, and the program depends on the time.
     Late = "late",
     /// The program reads `now`, but no input has a time.

@@ -13,6 +13,8 @@ mod convert;
 #[doc(hidden)]
 pub mod doubt;
 #[doc(hidden)]
+pub mod dump_line;
+#[doc(hidden)]
 pub mod foreign;
 pub mod frames;
 #[doc(hidden)]
@@ -51,6 +53,8 @@ pub use parser::{Files, FinishedFile, Parser, Remarks, Step};
 pub use reader::Reader;
 pub use record::{MAX_TIME, Record, Whose};
 pub use records::objects::Objects;
+#[doc(hidden)]
+pub use stream::unpack;
 pub use summed::Output;
 pub use text::BYTE_ORDER_MARK;
 pub use unusable::{Problem, Unusable, brief, reason, shown};

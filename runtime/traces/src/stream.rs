@@ -34,6 +34,11 @@ const UNSUPPORTED: [(&[u8], &str); 7] = [
     ),
 ];
 
+/// The bytes that the digest of a file covers.
+pub fn unpack(source: Box<dyn Read>) -> io::Result<BufReader<Box<dyn Read>>> {
+    Ok(Stream::unpacked(source)?.input)
+}
+
 /// The unpacked bytes of one file.
 pub struct Stream {
     /// All of them, from the first on.

@@ -92,7 +92,7 @@ impl Desk {
     }
 }
 
-fn gzip(bytes: impl AsRef<[u8]>) -> Vec<u8> {
+pub(super) fn gzip(bytes: impl AsRef<[u8]>) -> Vec<u8> {
     let mut encoder = GzEncoder::new(Vec::new(), Default::default());
     encoder.write_all(bytes.as_ref()).unwrap();
     encoder.finish().unwrap()

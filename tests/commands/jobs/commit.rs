@@ -7,8 +7,10 @@ use std::io::Write;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-/// Starts a run that reads stdin, and waits until it holds its last draft.
-pub(super) fn waiting_run(desk: &Desk) -> Child {
+const LAST_DRAFT: &str = "out/.count.jsonl.pasc-new";
+
+/// Starts a run that reads stdin, and waits until it has locked a draft.
+pub(super) fn waiting_run(desk: &Desk, draft: &str) -> Child {
     let mut run = command(&["run", "--trace", "-"]);
     let run = run
         .current_dir(&desk.0)
@@ -16,7 +18,7 @@ pub(super) fn waiting_run(desk: &Desk) -> Child {
         .stderr(Stdio::null());
     let child = run.spawn().unwrap();
     let start = Instant::now();
-    while !desk.has("out/.count.jsonl.pasc-new") {
+    while !desk.has(draft) {
         assert!(start.elapsed() < PATIENCE);
         std::thread::sleep(Duration::from_millis(5));
     }
@@ -26,7 +28,7 @@ pub(super) fn waiting_run(desk: &Desk) -> Child {
 #[test]
 fn a_second_run_stays_out_and_a_rerun_clears_up_after_a_kill() {
     let desk = Desk::sums("rivals");
-    let mut first = waiting_run(&desk);
+    let mut first = waiting_run(&desk, LAST_DRAFT);
     desk.fails("run", 5, &["another run is writing it"]);
     first
         .stdin
@@ -36,7 +38,7 @@ fn a_second_run_stays_out_and_a_rerun_clears_up_after_a_kill() {
         .unwrap();
     assert!(first.wait().unwrap().success());
 
-    let mut killed = waiting_run(&desk);
+    let mut killed = waiting_run(&desk, LAST_DRAFT);
     killed.kill().unwrap();
     killed.wait().unwrap();
     assert_eq!(desk.text("totals.csv"), "who,amount\neve,1.00\n");

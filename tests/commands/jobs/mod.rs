@@ -7,6 +7,7 @@ mod ending;
 mod file;
 mod order;
 mod results;
+mod state;
 mod tests;
 
 use super::files::Desk;

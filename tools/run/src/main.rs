@@ -4,10 +4,11 @@ use clap::builder::styling::Styles;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use pasc_console::exit::{self, Code, Failed};
+use pasc_job::state::format::is_state;
 use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::{NoNode, RunArgs, run};
-use pasc_run::commands::{check, disasm, explain, fmt, listing, new, test, verify};
+use pasc_run::commands::{check, disasm, dump, explain, fmt, listing, new, test, verify};
 use pasc_snapshots::listing::Extension;
 use std::ffi::OsString;
 use std::path::Path;
@@ -15,7 +16,7 @@ use std::path::Path;
 /// Write programs, run them on traces, and test them
 ///
 /// This is a quick build of the everyday commands of `pasc`. You can leave out `run`, as in `pasc-run PROGRAM --trace FILE`.
-/// Servers, cluster files, saved states, two cores, the built-in programs and Lua need the full `pasc` command.
+/// Servers, cluster files, backups, two cores, the built-in programs and Lua need the full `pasc` command.
 #[derive(Parser)]
 #[command(name = "pasc-run", version, styles = Styles::plain(), arg_required_else_help = true)]
 struct Cli {
@@ -37,11 +38,12 @@ enum Command {
     Fmt(fmt::FmtArgs),
     Explain(explain::ExplainArgs),
     Verify(verify::VerifyArgs),
+    Dump(dump::DumpArgs),
 }
 
 fn hide_if_missing(option: Arg) -> Arg {
     match option.get_long() {
-        Some("from" | "of" | "force-rollback" | "two-cores") => option.hide(true),
+        Some("of" | "force-rollback" | "two-cores") => option.hide(true),
         _ => option,
     }
 }
@@ -106,6 +108,10 @@ fn dispatch() -> Result<Code, Failed> {
         Command::Fmt(args) => fmt::fmt(args),
         Command::Explain(args) => explain::explain(args),
         Command::Verify(args) => verify::verify(args),
+        Command::Dump(args) if args.source.exists() && !is_state(&args.source) => {
+            Err(NoNode::needs_pasc("dumps only the state of a job"))
+        }
+        Command::Dump(args) => dump::dump(args),
     }
 }
 

@@ -1,6 +1,7 @@
 //! One line of a dump: the value of a variable, one entry of a collection, or one timer that is set.
 
 use super::invalid::Invalid;
+use pasc_traces::dump_line::{self, inner_types};
 use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::program::FieldDefault;
@@ -8,44 +9,9 @@ use pasc_vm::record::contents::{Item, Part};
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use serde_json::Value as Json;
 
-/// The types of the elements or keys of a collection, and of its values.
-fn inner_types(types: &TypeTable, ty: TypeId) -> Option<(TypeId, Option<TypeId>)> {
-    match types.get(ty)? {
-        Type::List { element } => Some((*element, None)),
-        other => other.entries(),
-    }
-}
-
 /// Appends a line without its end.
 pub(super) fn write(types: &TypeTable, part: &Part, item: &Item, out: &mut String) {
-    let timer = part.name.strip_prefix("timer ");
-    out.push_str(if timer.is_some() {
-        "{\"timer\": "
-    } else {
-        "{\"variable\": "
-    });
-    json::quote(timer.unwrap_or(&part.name), out);
-    let (first, second) = inner_types(types, part.ty).unwrap_or((part.ty, None));
-    let mut field = |name, ty, value| {
-        out.extend([", \"", name, "\": "]);
-        json::write_as(json::Style::Portable, types, ty, value, out);
-    };
-    match item {
-        Item::Whole(value) => field("value", part.ty, value),
-        Item::Element(value) => field("element", first, value),
-        Item::Entry(key, Value::Record(setting)) if timer.is_some() => {
-            field("key", first, key);
-            ["deadline", "order"]
-                .into_iter()
-                .zip(setting)
-                .for_each(|(name, value)| field(name, first, value));
-        }
-        Item::Entry(key, value) => {
-            field("key", first, key);
-            field("value", second.unwrap_or(first), value);
-        }
-    }
-    out.push('}');
+    dump_line::write(json::Style::Portable, types, part, item, out);
 }
 
 /// The name of the part that a line is about.

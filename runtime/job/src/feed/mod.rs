@@ -12,23 +12,34 @@ use crate::options::files::Order;
 use pasc_traces::doubt::Doubt;
 use pasc_traces::foreign::Options;
 use pasc_traces::intake::Opener;
-use pasc_traces::{Files, Form, Parser, Problem, Record, Remarks, Step, Unusable, Whose, shown};
+use pasc_traces::{
+    Files, FinishedFile, Form, Parser, Problem, Record, Remarks, Step, Unusable, Whose, shown,
+};
 use rows::Rows;
-use std::collections::VecDeque;
+use std::collections::{BTreeMap, VecDeque};
+use std::io::Cursor;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 /// What a run reads.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub struct Reading {
     /// One for each input; at least one.
     pub sources: Vec<Source>,
     /// `@file` is relative to this folder.
     pub folder: PathBuf,
+    /// What is doubtful about the choice of files.
+    pub doubts: Vec<Doubt>,
+    /// The bytes of the pipes that have been read ahead.
+    pub pipes: BTreeMap<PathBuf, Rc<[u8]>>,
+    /// Whether even a single file is hashed.
+    pub takes_digests: bool,
 }
 
 #[derive(Clone)]
 pub struct Source {
+    /// Empty if the state of a job has them all.
     pub files: Vec<PathBuf>,
     pub options: Options,
     pub order: Option<Order>,
@@ -42,8 +53,17 @@ impl Reading {
                 options: Options::default(),
                 order: None,
             }],
-            folder: PathBuf::new(),
+            ..Reading::default()
         }
+    }
+
+    /// Leaves all but the pipes that have been read ahead to another opener.
+    pub(crate) fn opener(&self, open: Opener) -> Opener {
+        let pipes = self.pipes.clone();
+        Rc::new(move |path| match pipes.get(path) {
+            Some(bytes) => Ok(Box::new(Cursor::new(bytes.clone()))),
+            None => open(path),
+        })
     }
 
     pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
@@ -120,7 +140,7 @@ impl<'a> Feed<'a> {
         processes: Vec<Whose<'a>>,
         open: Opener,
     ) -> Result<Feed<'a>, Unusable> {
-        let mut feed = Feed::empty(reading, processes, open);
+        let mut feed = Feed::empty(reading, processes, reading.opener(open));
         let sources = &reading.sources;
         let mut start = 0;
         for group in sources.chunk_by(|left, right| left.is_merged() && right.is_merged()) {
@@ -144,11 +164,7 @@ impl<'a> Feed<'a> {
 
     /// Gives these records to the first process, as if they were the lines of the first file.
     pub fn of_records(reading: &'a Reading, records: &[Record]) -> Result<Feed<'a>, Unusable> {
-        let mut feed = Feed::empty(
-            reading,
-            Vec::new(),
-            std::rc::Rc::new(pasc_traces::intake::open),
-        );
+        let mut feed = Feed::empty(reading, Vec::new(), Rc::new(pasc_traces::intake::open));
         let mut rows = Rows::default();
         for (line, record) in (1..).zip(records) {
             let position = Position {
@@ -178,7 +194,7 @@ impl<'a> Feed<'a> {
             look_ahead: None,
             clock: 0,
             last: Position::default(),
-            doubts: VecDeque::new(),
+            doubts: reading.doubts.clone().into(),
         }
     }
 
@@ -190,7 +206,11 @@ impl<'a> Feed<'a> {
 
     fn open_source(&mut self, index: usize) -> Result<(), Unusable> {
         let source = &self.reading.sources[index];
+        if source.files.is_empty() {
+            return Ok(());
+        }
         let files = Files {
+            takes_digests: self.reading.takes_digests,
             open: self.open.clone(),
             folder: self.reading.folder.clone(),
             ..Files::new(source.files.clone(), source.options.clone())
@@ -263,6 +283,9 @@ impl<'a> Feed<'a> {
         let index = self.stages[stage].unread.start;
         let Some(parser) = &mut self.parsers[index] else {
             self.open_source(index).map_err(Problem::Broken)?;
+            if self.parsers[index].is_none() {
+                self.end_source(stage);
+            }
             return Ok(Step::Skipped);
         };
         let file = parser.file_index();
@@ -283,17 +306,22 @@ impl<'a> Feed<'a> {
             }
             Ok(Step::End) => {
                 self.end_file(stage, file);
-                let stage = &mut self.stages[stage];
-                stage.unread.start += 1;
-                if stage.is_sorted && stage.unread.is_empty() {
-                    stage.rows.sort();
-                }
+                self.end_source(stage);
                 return Ok(Step::Skipped);
             }
             _ if parser.file_index() != file => self.end_file(stage, file),
             _ => {}
         }
         step
+    }
+
+    #[cold]
+    fn end_source(&mut self, stage: usize) {
+        let stage = &mut self.stages[stage];
+        stage.unread.start += 1;
+        if stage.is_sorted && stage.unread.is_empty() {
+            stage.rows.sort();
+        }
     }
 
     #[cold]
@@ -318,8 +346,9 @@ impl<'a> Feed<'a> {
 
     /// The file and the line of the last record, or its number in a binary trace.
     pub fn position(&self) -> (String, u64) {
-        let file = &self.source().files[self.last.file as usize];
-        (shown(file, "stdin"), self.last.line)
+        let file = self.source().files.get(self.last.file as usize);
+        let name = file.map_or("the start".to_owned(), |file| shown(file, "stdin"));
+        (name, self.last.line)
     }
 
     pub fn place(&self) -> String {
@@ -329,6 +358,13 @@ impl<'a> Feed<'a> {
         } else {
             format!("{name}:{number}")
         }
+    }
+
+    /// The files of an input that have been read to their end.
+    pub(crate) fn finished_files(&self, source: usize) -> &[FinishedFile] {
+        self.parsers[source]
+            .as_ref()
+            .map_or(&[], Parser::finished_files)
     }
 
     pub fn remarks(&self) -> Remarks {

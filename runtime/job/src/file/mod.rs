@@ -7,9 +7,9 @@ mod parse;
 pub mod patterns;
 
 use crate::job::{Input, Job, Output};
-use crate::options::files::FileArgs;
 use crate::options::printing::{Format, OutputArgs};
-use crate::options::words;
+use crate::options::{InputArgs, words};
+use crate::state;
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::near::did_you_mean;
 use patterns::resolved;
@@ -25,6 +25,8 @@ const MAX_BYTES: usize = 1 << 20;
 pub struct JobFile {
     pub path: PathBuf,
     pub program: PathBuf,
+    /// With its line.
+    state: Option<(PathBuf, usize)>,
     entries: Vec<Entry>,
     inputs: Vec<Table>,
     outputs: Vec<Table>,
@@ -103,12 +105,18 @@ impl JobFile {
             args: words::parse(&all).map_err(Failed::usage)?,
             inputs: Vec::new(),
             outputs: Vec::new(),
+            state: None,
         };
         for (table, files) in self.inputs.iter().zip(self.files(test, changes)?) {
-            let args = words::parse(&words::among::<FileArgs>(&of(table)));
-            let args = args.map_err(Failed::usage)?;
-            job.inputs.push(Input { files, args });
+            let args = words::parse(&words::among::<InputArgs>(&of(table)));
+            let args: InputArgs = args.map_err(Failed::usage)?;
+            job.inputs.push(Input {
+                files,
+                args: args.files,
+                history: args.history,
+            });
         }
+        job.state = self.state(&job, test.is_some())?;
         for table in &self.outputs {
             let args = words::parse(&words::among::<OutputArgs>(&of(table)));
             let output = self.output(table, args.map_err(Failed::usage)?, &job)?;
@@ -182,6 +190,42 @@ impl JobFile {
         Ok(all)
     }
 
+    fn state(&self, job: &Job, is_test: bool) -> Result<Option<PathBuf>, Failed> {
+        let Some((file, line)) = &self.state else {
+            return Ok(None);
+        };
+        let wrong = |problem: &str| Err(at(&self.path, *line, problem));
+        let args = &job.args.recorded;
+        if args.schedule.advance.is_some() && !is_test {
+            return wrong(
+                "with a state, time and timers go on in the next run, so only a `[test]` can have `advance`",
+            );
+        }
+        if !args.process.is_empty() {
+            return wrong("a state holds one process, so this job cannot have `process`");
+        }
+        if self.is_used(job, file) || self.is_used(job, &state::previous(file)) {
+            return wrong(
+                "the state or its `.previous` is also an input of this job, or matches an input's pattern; choose another name or folder",
+            );
+        }
+        if file.exists() && !file.is_file() {
+            return wrong("the state must be a regular file");
+        }
+        Ok(Some(file.clone()))
+    }
+
+    /// Whether writing a file would change what the job or one of its tests reads.
+    fn is_used(&self, job: &Job, file: &Path) -> bool {
+        let place = resolved(file);
+        let snapshots = self.tests.iter().map(|test| &test.expected);
+        let mut used = job
+            .files()
+            .chain([&self.path, &self.program])
+            .chain(snapshots);
+        self.reads(file) || used.any(|other| resolved(other) == place)
+    }
+
     fn output(&self, table: &Table, args: OutputArgs, job: &Job) -> Result<Output, Failed> {
         let wrong = |problem: &str| Err(at(&self.path, table.files.line, problem));
         let file = match &table.files.names[..] {
@@ -192,12 +236,19 @@ impl JobFile {
             _ => return wrong("an output has one file"),
         };
         let place = resolved(&file);
-        let snapshots = self.tests.iter().map(|test| &test.expected);
-        let mut used = job
-            .files()
-            .chain([&self.path, &self.program])
-            .chain(snapshots);
-        if self.reads(&file) || used.any(|other| resolved(other) == place) {
+        let mut states = job
+            .state
+            .iter()
+            .flat_map(|file| [file.clone(), state::previous(file)]);
+        if states.any(|state| resolved(&state) == place) {
+            return wrong("this file holds the job's state; choose another name for the result");
+        }
+        if job.state.is_none() && table.files.names[0].contains(state::RUN) {
+            return wrong(
+                "only a job with a `state` counts its runs, so the name cannot have `{run}`",
+            );
+        }
+        if self.is_used(job, &state::numbered(&file, 1)) {
             return wrong(&format!(
                 "{} is also an input of this job, or matches an input's pattern; choose another name or folder for the result",
                 file.display()
@@ -234,8 +285,8 @@ impl JobFile {
             .any(|name| patterns::covers(self.folder(), name, file))
     }
 
-    pub fn has_results(&self) -> bool {
-        !self.outputs.is_empty()
+    pub fn writes_files(&self) -> bool {
+        !self.outputs.is_empty() || self.state.is_some()
     }
 
     pub fn folder(&self) -> &Path {

@@ -1,9 +1,8 @@
 //! Reads the TOML of a job file, and checks its keys and the types of their values.
 
 use super::{Entry, FORMAT, Files, JobFile, Table, Test, keys};
-use crate::options::files::FileArgs;
 use crate::options::printing::OutputArgs;
-use crate::options::{JobArgs, RecordedArgs, words};
+use crate::options::{InputArgs, JobArgs, RecordedArgs, words};
 use clap::Command;
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
@@ -15,7 +14,9 @@ use toml::de::{DeString, DeTable, DeValue};
 type Key<'t> = Spanned<DeString<'t>>;
 
 /// The keys at the top that are not options.
-const OWN_KEYS: [&str; 6] = ["format", "program", "input", "output", "test", "ignore"];
+const OWN_KEYS: [&str; 7] = [
+    "format", "program", "state", "input", "output", "test", "ignore",
+];
 
 /// The members of a table, as they stand in the file.
 pub(super) fn in_order<'a, 't>(
@@ -63,11 +64,12 @@ impl Reader<'_> {
             match &**key.get_ref() {
                 "format" => {}
                 "program" => job.program = self.program(key, value)?,
+                "state" => job.state = Some((self.one_file(key, value)?, self.line(key))),
                 "ignore" => {
                     let names = self.files(key, value)?.names;
                     job.ignored = names.iter().map(|name| self.beside(name)).collect();
                 }
-                "input" => job.inputs = self.tables(key, value, &words::command::<FileArgs>())?,
+                "input" => job.inputs = self.tables(key, value, &words::command::<InputArgs>())?,
                 "output" if !value.is_str() => {
                     job.outputs = self.tables(key, value, &words::command::<OutputArgs>())?;
                 }
@@ -281,7 +283,7 @@ fn unknown(name: &str, options: &Command, own_keys: &[&str]) -> String {
     if ["file", "trace"].contains(&name) {
         "name an input's file with `file` under `[input.NAME]`, or with `input` in a test"
             .to_owned()
-    } else if is_in(words::command::<FileArgs>()) {
+    } else if is_in(words::command::<InputArgs>()) {
         format!("`{name}` belongs under an `[input.NAME]`")
     } else if is_in(words::command::<OutputArgs>()) {
         format!("`{name}` belongs under an `[output.MESSAGE]`, or above the first table")

@@ -111,6 +111,26 @@ pub struct ProtectionArgs {
     pub two_cores: bool,
 }
 
+// The keys of an `[input]` table, besides `file`.
+#[derive(Args)]
+pub struct InputArgs {
+    #[command(flatten)]
+    pub files: FileArgs,
+    #[command(flatten)]
+    pub history: HistoryArgs,
+}
+
+// How an input relates to the files that the job's state has counted.
+#[derive(Args, Clone, Default, PartialEq)]
+pub struct HistoryArgs {
+    /// Every run reads this table, so the state does not remember it
+    #[arg(long)]
+    pub repeats: bool,
+    /// Each new export has the same name
+    #[arg(long)]
+    pub reuses_name: bool,
+}
+
 impl ProtectionArgs {
     pub fn modes(&self) -> &[ModeName] {
         match &self.mode[..] {

@@ -19,6 +19,7 @@ impl Schedule<'_> {
             self.doubt_own_messages();
         }
         if self.plan.reading.is_foreign()
+            && !self.plan.keeps_timers
             && let Some(timers) = self.pending_timers()
         {
             let text = format!(
@@ -61,7 +62,7 @@ impl Schedule<'_> {
         let plan = self.plan;
         let timers = self.waiting_timers() as u64;
         let could_advance = plan.is_service && plan.advance_us == 0 && !plan.reading.is_foreign();
-        if self.phase == Phase::Ended && could_advance && timers > 0 {
+        if self.phase == Phase::Ended && could_advance && !plan.keeps_timers && timers > 0 {
             notes.push(format!(
                 "note: the run ended with {} still set; `--advance DURATION` lets time pass after the last input",
                 count_grouped(timers, "timer")

@@ -12,7 +12,10 @@ mod timeline;
 use crate::feed::Feed;
 use crate::options::schedule::TimersBy;
 use crate::plan::Plan;
+use crate::state::format::Header;
 use next::Phase;
+use pasc_console::exit::Failed;
+use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{Problem, Record, Whose};
@@ -126,20 +129,27 @@ impl<'a> Schedule<'a> {
     pub fn new(plan: &'a Plan, feed: Feed<'a>) -> Schedule<'a> {
         let has_times = plan.reading.has_times();
         let members = plan.processes().into_iter();
+        let mut members = Vec::from_iter(members.map(|whose| Member::new(whose, has_times)));
+        if let Some(state) = &plan.state {
+            members[0].ordinal = state.old.last_input;
+            members[0].committed = state.old.last_input;
+            members[0].outputs = state.old.outputs;
+        }
         Schedule {
             plan,
             feed,
-            members: members.map(|whose| Member::new(whose, has_times)).collect(),
+            members,
             counts: Counts::default(),
             input: Input::default(),
             shares_line: false,
-            timeline: Timeline::new(plan.resumed_at.unwrap_or(0)),
+            timeline: Timeline::new(plan),
             has_failed: false,
             phase: Phase::Reading,
             has_started: false,
             renumbers: plan.subjects.len() > 1
                 || plan.reading.files().count() > 1
                 || plan.reading.is_rearranged()
+                || plan.state.is_some()
                 || plan.is_service
                 || plan.timers == TimersBy::Auto,
             held: None,
@@ -173,6 +183,17 @@ impl<'a> Schedule<'a> {
     /// The records that it took to get here. A record that has not run yet can already have set the time.
     pub fn records_needed(&self) -> u64 {
         self.counts.records + u64::from(self.held.is_some())
+    }
+
+    /// The header of the state that this run leaves, without the snapshot's checksum.
+    pub(crate) fn header(&self) -> Result<Header, Failed> {
+        let state = self.plan.state.as_ref().ok_or(Damaged("the new state"))?;
+        Ok(Header {
+            time: self.timeline.now,
+            last_input: self.members[0].committed,
+            outputs: self.members[0].outputs,
+            ..state.header_after(&self.feed, self.plan)?
+        })
     }
 
     /// The next action reports it.

@@ -1,6 +1,7 @@
 //! The time of a run, and the records that came too late for it.
 
 use crate::feed::{Feed, Position};
+use crate::plan::Plan;
 use pasc_console::report::count_grouped;
 use pasc_traces::spelling::times;
 
@@ -13,6 +14,8 @@ pub(crate) struct Timeline {
     pub(super) now: u64,
     /// The time of the saved state that the first process continues from, or 0.
     start: u64,
+    /// Whether that is the state of a job, whose files continue each other.
+    is_continued: bool,
     /// The inputs that ran later than their own time.
     pub(crate) late: u64,
     /// The longest of those delays, and its place.
@@ -27,23 +30,26 @@ pub(crate) struct Timeline {
 }
 
 impl Timeline {
-    pub(super) fn new(start: u64) -> Timeline {
+    pub(super) fn new(plan: &Plan) -> Timeline {
+        let start = plan.resumed_at.unwrap_or(0);
         Timeline {
             now: start,
             start,
+            is_continued: plan.state.is_some(),
             ..Timeline::default()
         }
     }
 
-    /// The time at which the feed's last record runs. After a saved state, a time such as `5s` counts from that state, but a date does not.
+    /// The time at which the feed's last record runs. After `--from`, a time such as `5s` counts from that state, but a date does not.
     #[inline]
     pub(super) fn time_of(&mut self, written: u64, feed: &Feed, takes_late: bool) -> u64 {
         let position = feed.last;
         if !position.has_time {
             return written.max(self.now);
         }
-        let is_relative =
-            written < self.start && !position.is_date.unwrap_or(written >= FIRST_DATE);
+        let is_relative = !self.is_continued
+            && written < self.start
+            && !position.is_date.unwrap_or(written >= FIRST_DATE);
         let time = if is_relative {
             self.start + written
         } else {
@@ -95,6 +101,8 @@ impl Timeline {
             "\n   = to merge inputs by time, put them next to each other, and give each an `--order`, such as `--order time`"
         } else if self.now > self.start || self.falls > 0 {
             "\n   = `--order time` sorts the records"
+        } else if self.is_continued {
+            "\n   = the state has records that are newer; to count the files in order, go back to an earlier state"
         } else {
             ""
         }

@@ -7,6 +7,7 @@
 //! | it is refused or unhandled | the second side's copy runs too, and must end in the same way |
 //! | text leaves | both sides have printed the same bytes |
 //! | a result replaces its file | the first side's bytes, read back from the file, have the second side's checksum |
+//! | the state replaces its file | the same, with the second side's header and the checksum of the state's second copy |
 //! | the run ends well | both sides have reached the end, and the machine code is unchanged |
 //!
 //! In `plain` mode there is only one side.
@@ -15,6 +16,7 @@ mod losses;
 mod prompt;
 mod report;
 mod results;
+mod saving;
 mod side;
 mod start;
 mod stats;
@@ -50,6 +52,9 @@ pub struct World<'a> {
     out: prompt::Shared,
     /// One for each result.
     drafts: Vec<Option<Draft>>,
+    state_draft: Option<Draft>,
+    /// The copy of the old state.
+    previous_draft: Option<Draft>,
     role: Role,
     /// Whether the watcher needs no further input.
     is_answered: bool,

@@ -62,7 +62,11 @@ impl<'a> World<'a> {
             failures.push(Damaged("the end of the run").into());
         }
         if failures.is_empty() {
-            failures.extend(self.confirm_results().err());
+            failures.extend(
+                self.confirm_results()
+                    .and_then(|()| self.confirm_state())
+                    .err(),
+            );
         }
         for failed in &mut failures {
             failed.text = self

@@ -63,10 +63,14 @@ impl World<'_> {
             side.results
                 .iter_mut()
                 .for_each(|result| result.close(code));
-            Ok((side.schedule.plan.delivery, side.results.len()))
+            let plan = side.schedule.plan;
+            Ok((
+                plan.delivery,
+                !side.results.is_empty() || plan.saves_state(),
+            ))
         })?;
         match delivery {
-            (Delivery::Withhold, _) | (_, 0) => Ok(()),
+            (Delivery::Withhold, _) | (_, false) => Ok(()),
             (Delivery::Print, _) => self.print_results(),
             (Delivery::Commit, _) => self.commit(),
         }
@@ -105,6 +109,13 @@ impl World<'_> {
                 _ => whole_file(&result.path, &self.take_result(index)?)?,
             }
         }
+        let saves_state = self
+            .sides
+            .iter()
+            .any(|side| side.schedule.plan.saves_state());
+        if saves_state {
+            self.draft_state()?;
+        }
         code_check::check()?;
         self.stop_if_interrupted()?;
         for side in &self.sides {
@@ -114,7 +125,11 @@ impl World<'_> {
                 return Err(Damaged("the end of the run").into());
             }
         }
-        self.drafts.iter().flatten().try_for_each(Draft::install)
+        self.drafts.iter().flatten().try_for_each(Draft::install)?;
+        if saves_state {
+            self.install_state()?;
+        }
+        Ok(())
     }
 
     /// Asks the file system whether each result is in place, because a flipped bit can skip any step that led there.
@@ -136,7 +151,7 @@ impl World<'_> {
     /// Says which files are new.
     pub(super) fn report_results(&self) {
         let names = |is_new: bool| {
-            let drafts = self.drafts.iter().flatten();
+            let drafts = self.drafts.iter().chain([&self.state_draft]).flatten();
             let drafts = drafts.filter(|draft| draft.is_installed() == Ok(is_new));
             Vec::from_iter(drafts.map(|draft| draft.shown.as_str())).join(", ")
         };

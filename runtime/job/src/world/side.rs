@@ -97,6 +97,9 @@ impl<'a> Side<'a> {
                 .map_err(|failure| ended("reading the state", &failure))?;
             self.schedule.members[0].timers = Timers::new(&armed);
         }
+        if self.schedule.plan.state.is_some() {
+            self.schedule.check_counts(machines)?;
+        }
         self.print_changes(machines)
     }
 

@@ -4,15 +4,20 @@ use super::side::Side;
 use super::{Watcher, World, prompt, results};
 use crate::machine::{Process, Subject, not_started, resume, start};
 use crate::plan::Plan;
+use crate::state::{Carried, Start};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt::Deferred;
 use pasc_console::output::Standard;
 use pasc_console::progress::Progress;
+use pasc_console::report::say;
 use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, twice};
 use pasc_traces::intake::{self, Opener};
 use pasc_vm::extension::observer;
+use pasc_vm::process::Failure;
 use pasc_vm::record::stream::Image;
+use pasc_vm::recovery::{RecoverError, RecoveryError};
+use pasc_vm::upgrade::WAYS_BACK;
 use std::rc::Rc;
 use std::time::Instant;
 
@@ -21,7 +26,7 @@ use std::time::Instant;
 /// `watch` makes the watcher, once the inputs are open.
 pub fn run<'a>(
     plans: &'a [Plan; 2],
-    state: Option<Image>,
+    start: Start,
     watch: &dyn Fn() -> Result<Box<dyn Watcher<'a> + 'a>, Failed>,
 ) -> Result<Code, Failed> {
     let [plan, _] = plans;
@@ -29,7 +34,7 @@ pub fn run<'a>(
     let out = prompt::Shared::new(Standard::unlocked().into());
     let respell = |failed: Failed| Failed::new(failed.code, plan.policy.respell(failed.text));
     let sides = open_sides(plans, &out).map_err(respell)?;
-    let machines = start_machines(plan, state);
+    let machines = start_machines(plan, start.image);
     // The lanes have verified their copies of the first plan's programs and options.
     for (first, second) in plan.subjects.iter().zip(&plans[1].subjects) {
         if first.program != second.program
@@ -46,6 +51,8 @@ pub fn run<'a>(
         machines,
         out,
         drafts,
+        state_draft: start.draft,
+        previous_draft: None,
         role: watcher.role(),
         is_answered: false,
         was_full: false,
@@ -84,8 +91,13 @@ pub fn start_machines<'a>(
     };
     let start = |subject: &'a Subject| {
         let mut machine = match state.take() {
-            Some(state) => resume(mode, subject.whose(), &subject.options, state)
-                .map_err(|why| Failed::file(&subject.name, why))?,
+            Some(state) if let Some(carried) = &plan.state => take_over(plan, carried, state)?,
+            Some(state) => {
+                let mut machine = resume(mode, subject.whose(), &subject.options, state)
+                    .map_err(|why| Failed::file(&subject.name, why))?;
+                machine.reset_counts();
+                machine
+            }
             // A failure counts only if it happens again.
             None => start_empty(subject).map_err(|failed| {
                 match observer::collect(|| start_empty(subject)).0 {
@@ -100,4 +112,37 @@ pub fn start_machines<'a>(
         Ok(machine)
     };
     plan.subjects.iter().map(start).collect()
+}
+
+/// Continues from the state of a job, which an earlier version of the program may have written.
+fn take_over<'a>(
+    plan: &'a Plan,
+    carried: &Carried,
+    state: Image,
+) -> Result<Box<dyn Process<'a> + 'a>, Failed> {
+    let subject = &plan.subjects[0];
+    let path = carried.places.old.display();
+    let refused = |error: RecoverError| {
+        let code = match &error {
+            RecoverError::Start(error) => return not_started(&subject.name, error),
+            RecoverError::Failure(Failure::Error(_)) => Code::Runtime,
+            RecoverError::Failure(_) => Code::Trap,
+            // The file has passed its checksums.
+            RecoverError::Data(RecoveryError::Damaged) => return Damaged("the saved state").into(),
+            RecoverError::Data(_) | RecoverError::Upgrade(_) => Code::Io,
+        };
+        let ways_back =
+            "use a state from before that version, or correct the newer version of the program";
+        let why = error.to_string().replace(WAYS_BACK, ways_back);
+        Failed::new(
+            code,
+            format!("{} cannot take over {path}: {why}", subject.name),
+        )
+    };
+    let mut machine =
+        resume(plan.mode, subject.whose(), &subject.options, state).map_err(refused)?;
+    for step in machine.take_story() {
+        say(format!("note: to take over {path}, the program {step}"));
+    }
+    Ok(machine)
 }

@@ -2,6 +2,7 @@
 
 pub mod check;
 pub mod disasm;
+pub mod dump;
 pub mod explain;
 pub mod fmt;
 mod folders;

@@ -25,7 +25,7 @@ use pasc_compare::Effort;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::review::Review;
 use pasc_job::plan::Plan;
-use pasc_vm::record::stream::Image;
+use pasc_job::state::Start;
 use std::path::Path;
 use watchers::Watchers;
 
@@ -51,17 +51,13 @@ pub fn run(subjects: &[Subject], trace: &Path, settings: &Settings) -> Result<Co
         defers_interrupt: false,
     };
     let plans = pasc_host::guard::both(|_| settings.plan(subjects, trace));
-    run_watched(&plans, None, &tools)
+    run_watched(&plans, Start::default(), &tools)
 }
 
 /// Like [`run`], with a plan for each side. The first process can continue from a saved state.
-pub(crate) fn run_watched(
-    plans: &[Plan; 2],
-    state: Option<Image>,
-    tools: &Tools,
-) -> Result<Code, Failed> {
+pub(crate) fn run_watched(plans: &[Plan; 2], start: Start, tools: &Tools) -> Result<Code, Failed> {
     watchers::compare_initial_values(&plans[0], tools.builds)?;
-    pasc_job::world::run(plans, state, &|| {
+    pasc_job::world::run(plans, start, &|| {
         Ok(Box::new(Watchers::new(&plans[0], tools)?))
     })
 }

@@ -313,7 +313,11 @@ fn start<'p>(
     let state = state_before(whose.program, options, *first as u32, values)
         .map_err(|why| (Code::Found, why))?;
     let schema = Schema::from_bytes(&state.tail.types);
-    process::resume(mode, whose, options, state).map_err(|error| {
+    let mut resumed = process::resume(mode, whose, options, state);
+    if let Ok(process) = &mut resumed {
+        process.reset_counts();
+    }
+    resumed.map_err(|error| {
         let hint = if schema.is_some_and(|old| Plan::needs_earlier_deploy(&old, whose.program)) {
             ". No state can get here in one deploy, so start the test from a later migration"
         } else {

@@ -11,6 +11,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_console::review::Review;
 use pasc_job::machine::Subject;
+use pasc_job::state::Start;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
 use std::cell::RefCell;
@@ -109,7 +110,7 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
             && !args.coverage.is_wanted(),
     };
     let mut plans = plan::both(both, mode, question.as_ref())?;
-    let state = plan::resume(both, &mut plans, context.node)?;
+    let start = plan::resume(both, &mut plans, context.node)?;
     let subjects = &plans[0].subjects;
     let unoptimised = unoptimised_builds(request, subjects, context.effort)?;
     let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {
@@ -136,7 +137,7 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
     let (code, observed) = observer::collect(|| {
         run_watched(
             &plans,
-            state,
+            start,
             &Tools {
                 builds: &builds,
                 ..unpaired
@@ -166,7 +167,7 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
             .iter_mut()
             .flat_map(|plan| &mut plan.subjects)
             .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return run_watched(&plans, None, &unpaired);
+        return run_watched(&plans, Start::default(), &unpaired);
     }
     code
 }

@@ -10,6 +10,7 @@ use pasc_job::job::Job;
 use pasc_job::options::printing::Format;
 use pasc_job::options::words;
 use pasc_job::plan::{Delivery, Plan};
+use pasc_job::state::Places;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 
@@ -130,6 +131,23 @@ impl Request {
         }
     }
 
+    /// `None` unless the run continues the state of its job. A test never does.
+    pub(super) fn state_places(&self) -> Option<Places> {
+        let args = &self.args;
+        if args.expect.is_some() {
+            return None;
+        }
+        let state = self.job.state.as_ref()?;
+        Some(Places {
+            old: args.from.as_ref().unwrap_or(state).clone(),
+            new: match &args.scratch {
+                Some(folder) => folder.join("job.state"),
+                None => state.clone(),
+            },
+            starts_empty: args.new_state,
+        })
+    }
+
     pub(super) fn conflict(&self) -> Option<&'static str> {
         let args = &self.args;
         let options = &self.job.args;
@@ -149,6 +167,10 @@ impl Request {
             .all(|mode| *mode == ModeName::Plain);
         Some(if is_plain && (protection.repair || protection.two_cores) {
             "`--repair` and `--two-cores` need two copies, and `--mode plain` has one"
+        } else if args.new_state && self.state_places().is_none() {
+            "`--new-state` needs a job file with a line such as `state = \"books.state\"`, and has no effect on a test"
+        } else if args.compare && self.state_places().is_some() && !args.new_state {
+            "`--compare` cannot start from a state; compare one of the job's tests instead"
         } else if args.accept && protection.mode.len() > 1 {
             "`--accept` takes one `--mode`"
         } else if is_csv && (args.state.is_some() || args.stats == Some(StatsForm::Json)) {
@@ -234,6 +256,7 @@ impl RunArgs {
             trace: self.trace.clone(),
             choice: self.choice.clone(),
             stats: self.stats,
+            new_state: self.new_state,
             scratch: self.scratch.clone(),
             ..RunArgs::default()
         };

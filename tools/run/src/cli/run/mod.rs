@@ -106,10 +106,13 @@ pub struct RunArgs {
     /// Print the results of a job instead of writing their files
     #[arg(long)]
     dry_run: bool,
-    /// Write the results of a job into this folder instead, for `pasc inject`
+    /// Start a job that has a `state` for the first time, with an empty one
+    #[arg(long, conflicts_with = "from")]
+    new_state: bool,
+    /// Write the results and the state of a job into this folder instead, for `pasc inject`
     #[arg(long, hide = true)]
     scratch: Option<PathBuf>,
-    /// Start from the state in a backup or in the directory of a stopped node, which stays as it is
+    /// Start from the state in a backup or in the directory of a stopped node, which stays as it is; for a job with a `state`, from another such file
     #[arg(long, value_name = "STATE", conflicts_with = "compare")]
     from: Option<PathBuf>,
     /// With `--from`: the address of the saved process, if there are several
@@ -205,7 +208,7 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
         code_check::check()?;
     } else if request.delivery() == Delivery::Print
         && let Some((file, _)) = &request.origin
-        && file.has_results()
+        && file.writes_files()
     {
         say(dry_run_note(args, &file.path));
     }

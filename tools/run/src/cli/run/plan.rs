@@ -8,8 +8,8 @@ use crate::run::{Question, reports};
 use pasc_console::exit::Failed;
 use pasc_host::guard::{Damaged, twice};
 use pasc_job::plan::Plan;
+use pasc_job::state::{self, Start};
 use pasc_vm::Program;
-use pasc_vm::record::stream::Image;
 use std::hash::{BuildHasher, RandomState};
 
 pub(super) fn both(
@@ -55,7 +55,10 @@ fn plan(
     let args = &request.args;
     // Senders must not know the hash key. But a run that is meant to be repeated needs a fixed one: the effect of `--flip` on a
     // map depends on the key, and so does a random choice from a map.
-    let is_repeated = !args.flip.is_empty() || args.expect.is_some() || args.inspect.is_given();
+    let is_repeated = !args.flip.is_empty()
+        || args.expect.is_some()
+        || args.inspect.is_given()
+        || args.scratch.is_some();
     let mut plan = request.plan(programs, mode, (!is_repeated).then_some(hash_key))?;
     plan.delivery = request.delivery();
     plan.reports = reports(args.state, args.stats);
@@ -69,12 +72,18 @@ fn plan(
     Ok(plan)
 }
 
-/// Reads the state of `--from` for each plan. Only one of the two is in memory at a time.
+/// Reads the state of the job, or that of `--from`, for each plan. Only one of the two is in memory at a time.
 pub(super) fn resume(
     both: [&Request; 2],
     plans: &mut [Plan; 2],
     node: &dyn NodeSupport,
-) -> Result<Option<Image>, Failed> {
+) -> Result<Start, Failed> {
+    let places = twice("an argument", |side| {
+        Ok::<_, Failed>(both[side].state_places())
+    })?;
+    if let [Some(first), Some(second)] = places {
+        return state::open(both.map(|request| &request.job), [first, second], plans);
+    }
     let mut image = None;
     twice("the saved state", |side| {
         let Request { args, job, .. } = both[side];
@@ -92,5 +101,5 @@ pub(super) fn resume(
         plans[side].resumed_at = Some(state.time());
         Ok(Some(image.insert(state.into_image()).tail.checksum))
     })?;
-    Ok(image)
+    Ok(image.into())
 }

@@ -109,6 +109,12 @@ impl Studied<'_> {
             return Ok((job, plan));
         }
         let plan = request.plan(&programs, mode, None)?;
+        if let Some(state) = &request.job.state {
+            say(format!(
+                "note: this command reads all files, and starts without {}",
+                state.display()
+            ));
+        }
         Ok((request.job, plan))
     }
 

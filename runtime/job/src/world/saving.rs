@@ -1,0 +1,107 @@
+//! Saves the state of a job, and keeps the one before it.
+//!
+//! The first side writes, from the first copy of the state. What is read back must have the second side's header, and the checksum of the
+//! second copy.
+
+use super::{World, agreed};
+use crate::commit::Draft;
+use crate::machine::ended;
+use crate::state::format::{self, Flaw, Header};
+use crate::state::{self, Carried};
+use pasc_console::exit::Failed;
+use pasc_host::guard::Damaged;
+use std::fs::File;
+use std::io;
+
+const DAMAGED: Damaged = Damaged("the new state");
+
+impl<'a> World<'a> {
+    /// What the first and the last side know of the state. In `plain` mode, they are the same side.
+    fn carried(&self) -> Result<[&'a Carried; 2], Failed> {
+        let of = |side: usize| self.sides[side].schedule.plan.state.as_ref().ok_or(DAMAGED);
+        Ok([of(0)?, of(self.sides.len() - 1)?])
+    }
+
+    /// Writes the drafts of the new state and of its predecessor, and verifies them.
+    pub(super) fn draft_state(&mut self) -> Result<(), Failed> {
+        let [first, last] = self.carried()?;
+        let mut headers = Vec::new();
+        agreed(&mut self.sides, DAMAGED.0, |side| {
+            let header = side.schedule.header()?;
+            headers.push(header.clone());
+            Ok(header)
+        })?;
+        let draft = self.state_draft.as_mut().ok_or(DAMAGED)?;
+        let snapshot = self.machines[0].snapshot_parts();
+        let snapshot = snapshot.map_err(|failure| ended("the final state", &failure))?;
+        for header in &mut headers {
+            header.checksum = snapshot.2.checksum;
+        }
+        draft.fill(|out| format::write(out, &headers[0], snapshot))?;
+        seal(draft, &headers[headers.len() - 1])?;
+        if first.places.starts_empty {
+            return Ok(());
+        }
+        let old = &first.places.old;
+        let mut source = File::open(old).map_err(|error| Failed::read(old.display(), &error))?;
+        let paths = [first, last].map(|carried| state::previous(&carried.places.new));
+        let draft = self
+            .previous_draft
+            .insert(Draft::create(paths.each_ref().map(|path| &**path))?);
+        draft.resemble(old)?;
+        draft.fill(|out| {
+            io::copy(&mut io::BufReader::with_capacity(1 << 20, &mut source), out).map(drop)
+        })?;
+        seal(draft, &last.old).map_err(|failed| {
+            match File::open(old)
+                .map_err(Flaw::from)
+                .and_then(|mut file| format::verify(&mut file))
+            {
+                Ok(header) if header == last.old => failed,
+                _ => state::replaced(old),
+            }
+        })
+    }
+
+    /// The last step of a run.
+    pub(super) fn install_state(&self) -> Result<(), Failed> {
+        if let Some(previous) = &self.previous_draft {
+            previous.install()?;
+        }
+        // A flipped bit can skip any step that led here, and a rerun would not make up for it.
+        self.confirm_results()?;
+        let is_kept = self
+            .previous_draft
+            .as_ref()
+            .map(Draft::is_installed)
+            .transpose()?;
+        if is_kept != Some(true) && !self.carried()?[1].places.starts_empty {
+            return Err(DAMAGED.into());
+        }
+        self.state_draft.as_ref().ok_or(DAMAGED)?.install()
+    }
+
+    /// Asks the file system whether the state is in place, if any side has meant to save it.
+    pub(super) fn confirm_state(&self) -> Result<(), Failed> {
+        let is_wanted = self
+            .sides
+            .iter()
+            .any(|side| side.schedule.plan.saves_state());
+        match &self.state_draft {
+            Some(draft) if draft.is_installed()? => Ok(()),
+            _ if is_wanted => Err(DAMAGED.into()),
+            _ => Ok(()),
+        }
+    }
+}
+
+fn seal(draft: &Draft, expected: &Header) -> Result<(), Failed> {
+    let found = draft.read_back(|file| match format::verify(file) {
+        Err(Flaw::Unreadable(error)) => Err(error),
+        found => Ok(found.ok()),
+    })?;
+    if found.as_ref() != Some(expected) {
+        return Err(DAMAGED.into());
+    }
+    Ok(())
+}

@@ -1,0 +1,154 @@
+//! No file counts twice.
+
+use super::*;
+use crate::commands::files::gzip;
+use crate::common::command;
+use std::io::Write;
+use std::process::Stdio;
+
+fn piped(desk: &Desk, text: &str, options: &[&str]) -> Ran {
+    let mut run = command(&[&["run", "--trace", "-"], options].concat());
+    let run = run.current_dir(&desk.0).stdin(Stdio::piped());
+    let mut child = run
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    child
+        .stdin
+        .take()
+        .unwrap()
+        .write_all(text.as_bytes())
+        .unwrap();
+    Ran::of(child.wait_with_output().unwrap())
+}
+
+#[test]
+fn a_known_file_is_skipped_however_it_is_named_or_packed() {
+    let desk = Desk::books("known");
+    desk.pay("in/2.csv", "bob,1");
+    assert_has(
+        &desk.must("run").err,
+        "skipped 1 file that the state has already: in/1.csv",
+    );
+    desk.write("in/1.csv.gz", gzip(PAYMENTS));
+    desk.remove("in/1.csv");
+    desk.pay("in/3.csv", "bob,2");
+    let ran = desk.must("run --trace ./in/1.csv.gz in/../in/2.csv in/3.csv");
+    assert_has(&ran.err, "skipped 2 files");
+    assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.80\nbob,5.00\n");
+
+    // Renaming the input must not make its files new.
+    desk.set(&format!(
+        "{}{OUTPUTS}",
+        BOOKS.replace("input.pay", "input.bank")
+    ));
+    desk.changes_nothing("run", 1, &["skipped 3 files", "nothing new"]);
+}
+
+#[test]
+fn a_run_with_nothing_new_writes_nothing_even_if_that_is_allowed() {
+    let desk = Desk::books("nothing_new");
+    desk.write("totals.csv", "who,amount\n");
+    desk.changes_nothing("run", 1, &["allow = [\"nothing-new\"]"]);
+    let ran = desk.changes_nothing(
+        "run --allow nothing-new",
+        0,
+        &["warning: there is nothing new"],
+    );
+    assert_eq!(ran.out, "");
+    let ran = desk.changes_nothing("run --allow nothing-new --dry-run", 0, &[]);
+    assert_has(&ran.out, TOTALS);
+}
+
+#[test]
+fn known_content_never_counts_again() {
+    let desk = Desk::books("copied");
+    desk.write("in/2.csv", gzip(PAYMENTS));
+    desk.pay("in/3.csv", "bob,1");
+    desk.pay("in/4.csv", "bob,1");
+    desk.changes_nothing(
+        "run",
+        1,
+        &["in/2.csv has the same content as in/1.csv in run 1"],
+    );
+    let ran = desk.must("run --allow copied-file");
+    assert_has(&ran.err, "in/4.csv has the same content as in/3.csv");
+    assert_eq!(desk.rows(), 4);
+
+    assert_has(
+        &piped(&desk, PAYMENTS, &[]).err,
+        "stdin has the same content",
+    );
+    for (text, code, rows) in [
+        ("eve,1", 0, 5),
+        ("eve,2", 0, 6),
+        ("eve,1", 1, 6),
+        ("eve,2\neve,3", 1, 6),
+    ] {
+        let ran = piped(&desk, &format!("who,amount\n{text}\n"), &[]);
+        assert_eq!((ran.code, desk.rows()), (code, rows), "{}", ran.err);
+    }
+    let ran = piped(&desk, PAYMENTS, &["--allow", "copied-file,nothing-new"]);
+    assert_eq!((ran.code, desk.rows()), (0, 6), "{}", ran.err);
+}
+
+#[test]
+fn a_known_name_needs_a_setting_and_must_not_just_grow() {
+    let desk = Desk::books("changed");
+    desk.pay("in/1.csv", "eve,1");
+    desk.changes_nothing(
+        "run",
+        1,
+        &["in/1.csv has changed since run 1", "reuses-name = true"],
+    );
+    desk.set(&format!("{BOOKS}reuses-name = true\n{OUTPUTS}"));
+    desk.must("run");
+    for grown in ["eve,1\neve,2", "eve,2\neve,1"] {
+        desk.pay("in/1.csv", grown);
+        desk.changes_nothing("run", 1, &["has only grown since run 2", "grown-file"]);
+    }
+    desk.write("in/1.csv", PAYMENTS);
+    desk.changes_nothing("run", 1, &["nothing new"]);
+    desk.pay("in/1.csv", "eve,2\neve,3");
+    desk.must("run");
+    assert_eq!(desk.rows(), 6);
+}
+
+#[test]
+fn repeated_tables_and_files_without_records_are_not_remembered() {
+    let desk = Desk::books("forgotten");
+    desk.pay("table.csv", "eve,1");
+    desk.set(&format!(
+        "{BOOKS}[input.table]\nfile = 'table.csv'\nas = 'Pay'\nrepeats = true\n{OUTPUTS}"
+    ));
+    desk.changes_nothing("run", 1, &["nothing new"]);
+    for quiet in ["in/2.csv", "in/3.csv"] {
+        desk.write(quiet, "who,amount\n");
+        desk.must("run");
+    }
+    desk.pay("in/3.csv", "bob,1");
+    desk.must("run");
+    assert_eq!(desk.rows(), 7);
+    desk.changes_nothing("run", 1, &["nothing new"]);
+    let dump = desk.must("dump books.state").out;
+    assert_has(
+        &dump,
+        "{\"file\": \"in/3.csv\", \"run\": 4, \"records\": 1, \"bytes\": 17, ",
+    );
+    assert_eq!(dump.matches("\"file\"").count(), 2);
+}
+
+#[test]
+fn a_file_that_has_failed_is_not_remembered() {
+    let desk = Desk::books("failed");
+    desk.pay("in/2.csv", "bob,1\nnobody,1");
+    desk.changes_nothing(
+        "run",
+        3,
+        &["did not write totals.csv, out/count.jsonl, books.state"],
+    );
+    desk.pay("in/2.csv", "bob,1");
+    desk.must("run");
+    assert_eq!(desk.rows(), 4);
+}
