@@ -11,6 +11,9 @@ use pasc_vm::isa::Reg;
 use super::notes::Site;
 use super::path::{Key, Path, Root, Term};
 
+/// So many loans are quicker to search than to index.
+const FEW_LOANS: usize = 8;
+
 /// Memory that a register may refer to.
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Loan {
@@ -73,6 +76,15 @@ impl Loan {
         loan
     }
 
+    /// Whether both can be joined into one loan.
+    fn is_like(&self, other: &Loan) -> bool {
+        self.latest_value() == other.latest_value()
+            && self.is_reference == other.is_reference
+            && self.is_indirect == other.is_indirect
+            && self.borrower == other.borrower
+            && self.path.has_shape_of(&other.path)
+    }
+
     fn join(&mut self, other: &Loan) {
         self.path.join(&other.path);
         self.values.retain(|value| other.values.contains(value));
@@ -106,18 +118,34 @@ pub(super) struct Contents {
 
 impl Contents {
     pub(super) fn add(&mut self, loan: &Loan) {
-        let kind = |loan: &Loan| {
-            (
-                loan.is_reference,
-                loan.is_indirect,
-                loan.latest_value(),
-                loan.borrower,
-            )
-        };
-        let mut known = self.loans.iter_mut();
-        match known.find(|it| kind(it) == kind(loan) && it.path.has_shape_of(&loan.path)) {
+        match self.loans.iter_mut().find(|known| known.is_like(loan)) {
             Some(known) => known.join(loan),
             None => self.loans.push(loan.clone()),
+        }
+    }
+
+    /// The same as [`Contents::add`] for each loan. The value of a long `match` has loans from every arm, so it does not search them all.
+    pub(super) fn add_all(&mut self, loans: &[Loan]) {
+        if loans.len() <= FEW_LOANS {
+            return loans.iter().for_each(|loan| self.add(loan));
+        }
+        let kind = |loan: &Loan| (loan.latest_value(), loan.path.root);
+        let mut by_kind: BTreeMap<_, Vec<usize>> = BTreeMap::new();
+        for (index, known) in self.loans.iter().enumerate() {
+            by_kind.entry(kind(known)).or_default().push(index);
+        }
+        for loan in loans {
+            let candidates = by_kind.entry(kind(loan)).or_default();
+            match candidates
+                .iter()
+                .find(|index| self.loans[**index].is_like(loan))
+            {
+                Some(index) => self.loans[*index].join(loan),
+                None => {
+                    candidates.push(self.loans.len());
+                    self.loans.push(loan.clone());
+                }
+            }
         }
     }
 
@@ -184,7 +212,7 @@ impl Registers {
             if known.term != more.term {
                 known.term = Term::After(label, *register);
             }
-            more.loans.iter().for_each(|loan| known.add(loan));
+            known.add_all(&more.loans);
         }
     }
 }

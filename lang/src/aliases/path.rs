@@ -10,7 +10,7 @@ use pasc_vm::instructions::{Opcode, Reg};
 use pasc_vm::program::abi::TRACKED_DEPTH;
 
 /// The owner of some memory. Numbers of type `usize` are those of the steps that make it.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Root {
     /// The state variable with this number.
     State(u32),

@@ -214,7 +214,7 @@ impl<'a> Tracer<'a> {
             term: term.unwrap_or(Term::After(self.step, register)),
             loans: Vec::new(),
         };
-        loans.iter().for_each(|loan| contents.add(loan));
+        contents.add_all(loans);
         self.registers.0.insert(register, contents);
     }
 

@@ -7,6 +7,7 @@ use super::origin::{Variable, variables};
 use super::replaced::{MatchedPart, matched_parts};
 use super::scope::Scope;
 use super::stale::WriteBack;
+use super::traversal::Traversal;
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::typed::{Block, Function, FunctionId};
@@ -25,6 +26,7 @@ pub(super) struct BodyFlow {
     /// Its `var` variables, without the parameters.
     pub(super) variables: Vec<Variable>,
     pub(super) write_backs: Vec<WriteBack>,
+    pub(super) traversals: Vec<Traversal>,
 }
 
 impl Checker<'_> {
@@ -37,7 +39,9 @@ impl Checker<'_> {
         is_complete: bool,
     ) {
         let dropped = std::mem::take(&mut scope.dropped);
+        self.warn_of_converted_variables(block, scope);
         let builder = Builder::new(block, scope);
+        let is_library = self.names.module(&self.functions.module).is_library;
         let body = BodyFlow {
             function: self.functions.current.filter(|_| is_complete),
             parts: matched_parts(&builder, self.types()),
@@ -45,10 +49,15 @@ impl Checker<'_> {
                 true => Vec::new(),
                 false => variables(self, &builder),
             },
-            write_backs: if self.names.module(&self.functions.module).is_library {
+            write_backs: if is_library {
                 Vec::new()
             } else {
                 self.write_backs(&builder)
+            },
+            traversals: if is_library {
+                Vec::new()
+            } else {
+                self.traversals(&builder)
             },
             graph: builder.finish(),
             span,
@@ -64,6 +73,7 @@ impl Checker<'_> {
         self.check_replaced_parts(&bodies);
         self.warn_of_lost_changes(&bodies);
         self.warn_of_stale_copies(&bodies);
+        self.warn_of_disturbed_traversals(&bodies);
         let Some(functions) = functions else { return };
         for body in &bodies {
             self.warn_of_unstored(body, functions);

@@ -67,6 +67,7 @@ impl<'a> Checker<'a> {
         self.watch_parts(&mut module)?;
         self.add_prebuilt(&mut module)?;
         module.types = std::mem::take(&mut self.names.types);
+        keys::name_repeated_keys(&mut module, self.names.basic.int);
         super::stored_back::read_from_places(&mut module);
         Some(module)
     }
@@ -149,6 +150,7 @@ impl<'a> Checker<'a> {
                 checker.scope = Scope::new(Region::Constant);
                 let value = checker.expr(value, None)?;
                 checker.names.constants[index].ty = Some(value.ty);
+                checker.note_constant(index, &value);
                 checker.evaluated(&value)
             }
             _ => checker.constant(value, ty),

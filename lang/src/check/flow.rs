@@ -4,7 +4,10 @@
 //! backwards, so a node knows only its predecessors.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
+use super::alias;
+use super::exact::ExactPath;
 use super::order::has_effects;
 use super::scope::Scope;
 use crate::source::Span;
@@ -15,6 +18,18 @@ use crate::typed::*;
 pub(super) struct Path {
     pub(super) root: Root,
     pub(super) steps: Vec<Step>,
+    /// The first step whose key is that of a loop, with the loop's variable. Each turn of that loop has another key.
+    pub(super) turn: Option<(usize, LocalId)>,
+}
+
+impl Path {
+    fn whole(root: Root) -> Path {
+        Path {
+            root,
+            steps: Vec::new(),
+            turn: None,
+        }
+    }
 }
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -43,18 +58,22 @@ pub(super) enum ChangeKind {
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     pub(super) path: Path,
+    /// The place, without a key that is removed from it.
+    pub(super) exact: ExactPath,
     pub(super) span: Span,
     /// The statement or expression that changes it.
     pub(super) whole: Span,
     /// The code uses a value that the change returns, such as the element of `pop()`.
     pub(super) is_value: bool,
+    /// It is an element that gets the value of another one, which a variable has saved.
+    pub(super) is_swap: bool,
 }
 
 #[derive(Debug)]
 pub(super) enum Event {
     /// Paths meet, begin or end.
     Join,
-    /// A variable is declared.
+    /// A variable is declared. The key of a loop is declared right after the loop's head.
     Bind(LocalId),
     Read(Path),
     /// A `var` name from a pattern is read or changed.
@@ -90,14 +109,43 @@ pub(super) struct Graph {
 
 impl Graph {
     /// The nodes of each loop that begins after a variable is declared.
-    pub(super) fn loops_after(&self, local: LocalId) -> Vec<std::ops::RangeInclusive<usize>> {
-        let nodes = self
-            .nodes
+    pub(super) fn loops_after(&self, local: LocalId) -> Vec<RangeInclusive<usize>> {
+        let start = self.declaration(local).unwrap_or(self.nodes.len());
+        (start..self.nodes.len())
+            .filter_map(|head| self.loop_at(head))
+            .collect()
+    }
+
+    /// The nodes of the loop that has this head.
+    pub(super) fn loop_at(&self, head: usize) -> Option<RangeInclusive<usize>> {
+        let last = *self.nodes[head].previous.iter().max()?;
+        (last >= head).then_some(head..=last)
+    }
+
+    fn declaration(&self, local: LocalId) -> Option<usize> {
+        self.nodes
             .iter()
-            .enumerate()
-            .skip_while(|it| !matches!(it.1.event, Event::Bind(it) if it == local));
-        let ranges = nodes.filter_map(|(head, node)| Some(head..=*node.previous.iter().max()?));
-        ranges.filter(|it| !it.is_empty()).collect()
+            .position(|node| matches!(node.event, Event::Bind(it) if it == local))
+    }
+
+    /// The last node before the loop with this key.
+    pub(super) fn before_loop(&self, key: LocalId) -> Option<usize> {
+        let head = self.declaration(key)? - 1;
+        self.nodes[head].previous.first().copied()
+    }
+
+    /// The nodes of the loop with this key after which it can have another turn.
+    pub(super) fn before_next_turn(&self, key: LocalId) -> Vec<usize> {
+        let Some(start) = self.declaration(key) else {
+            return Vec::new();
+        };
+        let mut seen = BTreeSet::from_iter(self.before_loop(key));
+        self.search(
+            start - 1,
+            &mut seen,
+            |event| !matches!(event, Event::Bind(it) if *it == key),
+        );
+        seen.into_iter().filter(|node| *node > start).collect()
     }
 
     /// Walks backwards from `start`, and adds the nodes before it to `seen`. It does not go beyond a node that was
@@ -129,6 +177,8 @@ pub(super) enum Initial<'b> {
 
 /// An assignment, or an insertion into a map.
 pub(super) struct Store<'b> {
+    /// Where the code for the value begins.
+    pub(super) first_node: usize,
     pub(super) node: usize,
     pub(super) span: Span,
     pub(super) place: &'b Place,
@@ -148,7 +198,13 @@ pub(super) struct Builder<'b> {
     sinks: Vec<Sink>,
     pub(super) scope: &'b Scope,
     pub(super) initial: BTreeMap<LocalId, Initial<'b>>,
+    /// The variables that stand for their values in keys; see `exact.rs`.
+    pub(super) defined: BTreeSet<LocalId>,
     pub(super) stores: Vec<Store<'b>>,
+    /// The clauses of all loops and comprehensions.
+    pub(super) clauses: Vec<&'b Clause>,
+    /// The variables of loops that have another value in each turn.
+    loop_keys: BTreeSet<LocalId>,
 }
 
 impl<'b> Builder<'b> {
@@ -167,7 +223,10 @@ impl<'b> Builder<'b> {
             sinks: vec![Sink::Result],
             scope,
             initial: BTreeMap::new(),
+            defined: BTreeSet::new(),
             stores: Vec::new(),
+            clauses: Vec::new(),
+            loop_keys: BTreeSet::new(),
         };
         builder.block(body);
         builder
@@ -236,6 +295,9 @@ impl<'b> Builder<'b> {
         self.with_sinks(vec![Sink::Variable(Root::Local(local))], |it| {
             it.expr(value)
         });
+        if self.is_definition(local, value) {
+            self.defined.insert(local);
+        }
         self.initial.insert(local, Initial::Value(value));
         self.add(Event::Bind(local));
     }
@@ -324,29 +386,41 @@ impl<'b> Builder<'b> {
             self.expr(right);
             return self.change(ChangeKind::Update, place, None, span, false);
         }
+        let first_node = self.nodes.len();
         self.expr(value);
-        self.change(ChangeKind::Replace, place, None, span, false);
-        self.note_store(place, value, span, false);
+        self.keys(&place.path);
+        self.store(place, value, span, first_node, false);
     }
 
-    fn note_store(&mut self, place: &'b Place, value: &'b Expr, span: Span, is_insert: bool) {
+    fn put(&mut self, place: &'b Place, value: &'b Expr, span: Span) {
+        let (before, last) = place.path.split_at(place.path.len() - 1);
+        self.keys(last);
+        let first_node = self.nodes.len();
+        self.expr(value);
+        self.keys(before);
+        self.store(place, value, span, first_node, true);
+    }
+
+    /// Replaces a place whose keys were evaluated.
+    fn store(
+        &mut self,
+        place: &'b Place,
+        value: &'b Expr,
+        span: Span,
+        first_node: usize,
+        is_insert: bool,
+    ) {
+        let mut target = self.target(place, span, false);
+        target.is_swap = self.is_saved_sibling(value, &target.exact);
+        self.add(Event::Change(ChangeKind::Replace, target));
         self.stores.extend(self.current.map(|node| Store {
+            first_node,
             node,
             span,
             place,
             value,
             is_insert,
         }));
-    }
-
-    fn put(&mut self, place: &'b Place, value: &'b Expr, span: Span) {
-        let (before, last) = place.path.split_at(place.path.len() - 1);
-        self.keys(last);
-        self.expr(value);
-        self.keys(before);
-        let target = self.target(place, span, false);
-        self.add(Event::Change(ChangeKind::Replace, target));
-        self.note_store(place, value, span, true);
     }
 
     fn change_list(&mut self, place: &'b Place, change: &'b ListChange, span: Span) {
@@ -399,9 +473,11 @@ impl<'b> Builder<'b> {
         self.use_alias(place.span);
         Target {
             path: self.path(place),
+            exact: self.exact(place),
             span: place.span,
             whole,
             is_value,
+            is_swap: false,
         }
     }
 
@@ -412,32 +488,42 @@ impl<'b> Builder<'b> {
     }
 
     pub(super) fn path(&self, place: &Place) -> Path {
-        let steps = place.path.iter().map(|step| match step {
-            PathStep::Field { index, .. } => Step::Field(*index),
-            PathStep::Index { key, .. } => self.key(key),
-        });
-        Path {
-            root: place.root,
-            steps: steps.collect(),
+        let mut path = Path::whole(place.root);
+        for step in &place.path {
+            match step {
+                PathStep::Field { index, .. } => path.steps.push(Step::Field(*index)),
+                PathStep::Index { key, .. } => self.add_key(&mut path, key),
+            }
         }
+        path
     }
 
     /// The variable, or the part of one, that an expression is.
     pub(super) fn path_of(&self, expr: &Expr) -> Option<Path> {
-        let whole = |root| {
-            let steps = Vec::new();
-            Some(Path { root, steps })
-        };
-        let (base, step) = match &expr.kind {
-            ExprKind::Local(local) => return whole(Root::Local(*local)),
-            ExprKind::State(state) => return whole(Root::State(*state)),
-            ExprKind::Field(base, index) => (base, Step::Field(*index)),
-            ExprKind::Index(base, key) => (base, self.key(key)),
+        let mut path;
+        match &expr.kind {
+            ExprKind::Local(local) => path = Path::whole(Root::Local(*local)),
+            ExprKind::State(state) => path = Path::whole(Root::State(*state)),
+            ExprKind::Field(base, index) => {
+                path = self.path_of(base)?;
+                path.steps.push(Step::Field(*index));
+            }
+            ExprKind::Index(base, key) => {
+                path = self.path_of(base)?;
+                self.add_key(&mut path, key);
+            }
             _ => return None,
-        };
-        let mut path = self.path_of(base)?;
-        path.steps.push(step);
+        }
         Some(path)
+    }
+
+    fn add_key(&self, path: &mut Path, key: &Expr) {
+        if let ExprKind::Local(local) = key.kind
+            && self.loop_keys.contains(&local)
+        {
+            path.turn.get_or_insert((path.steps.len(), local));
+        }
+        path.steps.push(self.key(key));
     }
 
     /// Evaluates the keys of a part, or all of any other expression. The keys come before the variable is used.
@@ -617,6 +703,11 @@ impl<'b> Builder<'b> {
         bounds.for_each(|bound| self.expr(&bound.value));
         self.add(Event::Join);
         let head = self.current;
+        if let Some(key) = self.distinct_key(clause) {
+            self.loop_keys.insert(key);
+            self.add(Event::Bind(key));
+        }
+        self.clauses.push(clause);
         let element = clause.value.map(|local| (local, Initial::Element(clause)));
         self.initial.extend(element);
         clause.parts.iter().for_each(|part| self.statement(part));
@@ -627,6 +718,19 @@ impl<'b> Builder<'b> {
             self.current = selected;
         }
         head
+    }
+
+    /// The variable of a loop that no two turns share: an index or a key.
+    fn distinct_key(&self, clause: &Clause) -> Option<LocalId> {
+        // `for var` goes over the list of a map's keys, and skips those that are gone.
+        let is_map_key = |value: &LocalId| {
+            let aliases = self.scope.locals.iter().filter_map(|it| it.alias.as_ref());
+            let mut steps = aliases.flat_map(|name| &name.alias.path);
+            clause.condition.is_some()
+                && steps
+                    .any(|step| matches!(step, alias::Step::Index { key, .. } if key.0 == *value))
+        };
+        clause.key.or(clause.value.filter(is_map_key))
     }
 
     /// Control goes back to the head of a loop.

@@ -35,11 +35,6 @@ impl Checker<'_> {
             return None;
         }
         let (clause, mut body) = (clause?, self.loop_body(body)?);
-        if let Source::Range(_, length) = &clause.source
-            && let ExprKind::ListLen(list) = &length.kind
-        {
-            self.warn_of_removal(list, None, &body);
-        }
         body.statements.splice(..0, element);
         let kind = StatementKind::For { clause, body };
         let statements = lets(before).chain([Statement { kind, span }]);

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pasc_vm::types::TypeId;
 
 use super::bodies::BodyFlow;
+use super::quotient::Quotients;
 use super::scope::CallSite;
 use super::watched::Findings;
 use crate::syntax::ast::{self, TypeForm};
@@ -43,6 +44,7 @@ pub(super) struct Functions {
     /// The bodies that were checked so far.
     pub(super) bodies: Vec<BodyFlow>,
     pub(super) watched: Findings,
+    pub(super) quotients: Quotients,
     /// The function whose body is being checked.
     pub(super) current: Option<FunctionId>,
     /// The module whose code is being checked; empty for the program itself.

@@ -10,6 +10,7 @@ use super::checker::Checker;
 use super::flow::{ChangeKind, Event, Graph, Path, Step, Target};
 use super::origin::{Name, Origin, Variable};
 use crate::diagnostics::{Diagnostic, codes};
+use crate::resolve::{DECIMAL, PRELUDE};
 use crate::typed::{FunctionId, LocalId, Root};
 
 /// The longest statement that a hint repeats, in bytes.
@@ -22,7 +23,7 @@ type Outputs = BTreeSet<(FunctionId, usize)>;
 struct Change<'g> {
     node: usize,
     target: &'g Target,
-    /// `None` for a call.
+    /// `None` for a call, unless it is that of a built-in method or operator.
     kind: Option<ChangeKind>,
 }
 
@@ -53,6 +54,17 @@ pub(super) fn live(
     steps: &[Step],
     reads: &[(usize, &Path)],
 ) -> BTreeSet<usize> {
+    live_in_turn(graph, local, steps, None, reads)
+}
+
+/// The same for a part that is named by the key of a loop. Later turns of that loop read other elements.
+fn live_in_turn(
+    graph: &Graph,
+    local: LocalId,
+    steps: &[Step],
+    turn: Option<(usize, LocalId)>,
+    reads: &[(usize, &Path)],
+) -> BTreeSet<usize> {
     let keeps = |event: &Event| match event {
         Event::Bind(bound) => *bound != local,
         Event::Change(ChangeKind::Replace, Target { path, .. }) => {
@@ -62,10 +74,26 @@ pub(super) fn live(
         }
         _ => true,
     };
-    let mut seen = BTreeSet::new();
-    for (node, _) in reads.iter().filter(|read| overlap(&read.1.steps, steps)) {
-        graph.search(*node, &mut seen, keeps);
+    let (mut seen, mut seen_in_turn) = (BTreeSet::new(), BTreeSet::new());
+    for (node, path) in reads.iter().filter(|read| overlap(&read.1.steps, steps)) {
+        match turn {
+            Some((_, key)) if path.turn == turn => {
+                let is_turn = |event: &Event| matches!(event, Event::Bind(it) if *it == key);
+                graph.search(*node, &mut seen_in_turn, |event| {
+                    keeps(event) && !is_turn(event)
+                });
+                // The whole loop may run again.
+                if let Some(before) = graph
+                    .before_loop(key)
+                    .filter(|it| keeps(&graph.nodes[*it].event))
+                {
+                    graph.search(before, &mut seen, keeps);
+                }
+            }
+            _ => graph.search(*node, &mut seen, keeps),
+        }
     }
+    seen.append(&mut seen_in_turn);
     seen
 }
 
@@ -73,22 +101,25 @@ impl<'g> Accesses<'g> {
     /// The changes that nothing in the body reads.
     fn unread(&self, graph: &Graph, local: LocalId) -> Vec<&Change<'g>> {
         let mut reads = self.reads.clone();
-        if !self.silent_calls.is_empty() {
-            let is_read = live(graph, local, &[], &reads);
-            let calls = self.silent_calls.iter();
-            reads.extend(calls.filter(|call| is_read.contains(&call.0)));
+        let mut searched = BTreeMap::new();
+        for &(node, path) in &self.silent_calls {
+            let search = || live_in_turn(graph, local, &path.steps, path.turn, &self.reads);
+            if searched.entry(path).or_insert_with(search).contains(&node) {
+                reads.push((node, path));
+            }
         }
-        let mut by_part: BTreeMap<Vec<Step>, Vec<&Change>> = BTreeMap::new();
+        let mut by_part: BTreeMap<_, Vec<&Change>> = BTreeMap::new();
         for change in &self.changes {
             let steps = change.target.path.steps.iter().map(|step| match step {
                 Step::Key(_) => Step::Key(None),
                 other => other.clone(),
             });
-            by_part.entry(steps.collect()).or_default().push(change);
+            let part = (steps.collect::<Vec<Step>>(), change.target.path.turn);
+            by_part.entry(part).or_default().push(change);
         }
         let mut unread = Vec::new();
-        for (steps, changes) in by_part {
-            let is_read = live(graph, local, &steps, &reads);
+        for ((steps, turn), changes) in by_part {
+            let is_read = live_in_turn(graph, local, &steps, turn, &reads);
             unread.extend(changes.into_iter().filter(|it| !is_read.contains(&it.node)));
         }
         unread.sort_by_key(|change| change.node);
@@ -99,12 +130,15 @@ impl<'g> Accesses<'g> {
     fn is_surprise(&self, change: &Change<'_>, origin: &Origin) -> bool {
         let is_part = !change.target.path.steps.is_empty();
         match origin {
-            // It is no copy itself, but a copy of it may have been stored before.
-            Origin::New => {
-                (is_part || change.kind == Some(ChangeKind::Grow))
-                    && !change.target.is_value
-                    && self.reads.iter().any(|read| read.1.steps.is_empty())
-            }
+            // A variable that nothing reads has the warning that it is never used.
+            Origin::New if change.target.is_value || self.reads.is_empty() => false,
+            Origin::New => match change.kind {
+                // Emptying a variable after its last use is harmless.
+                Some(ChangeKind::Replace) => is_part,
+                Some(_) => true,
+                // A function may need a `var`, such as a budget, whose new value its caller does not.
+                None => is_part && self.reads.iter().any(|read| read.1.steps.is_empty()),
+            },
             // Only a `var` can be asked to `pop()`, and there is no original that could be asked instead.
             // A variable that is only assigned has the warning that it is never used.
             Origin::Value => {
@@ -174,7 +208,10 @@ impl Checker<'_> {
                     accesses.changes.push(Change { node, target, kind });
                 }
                 Event::Call(function, places, _) => {
-                    let acts = self.functions.instances[function.0].acts;
+                    let instance = &self.functions.instances[function.0];
+                    let acts = instance.acts;
+                    let module = self.names.functions[instance.declared].module;
+                    let is_built_in = [PRELUDE, DECIMAL].contains(&module);
                     for (index, target) in places {
                         let accesses = all.entry(target.path.root).or_default();
                         let is_output = outputs.contains(&(*function, *index));
@@ -184,7 +221,7 @@ impl Checker<'_> {
                             accesses.silent_calls.push((node, &target.path));
                         }
                         if is_output {
-                            let kind = None;
+                            let kind = is_built_in.then_some(ChangeKind::Update);
                             accesses.changes.push(Change { node, target, kind });
                         }
                     }

@@ -91,6 +91,7 @@ impl Checker<'_> {
         if self.is_decimal(value.ty) {
             return Some(value);
         }
+        self.note_conversion(&value);
         let span = value.span;
         match constant::constant_int(&value).and_then(|whole| Decimal::from_fields(whole, 0)) {
             Some(number) => self.decimal_expr(number, span),
@@ -175,6 +176,7 @@ impl Checker<'_> {
             self.wrong_count(name, expected, arguments.len(), None);
             return None;
         }
+        self.note_conversion(&base);
         let given = [Given::Value(base)]
             .into_iter()
             .chain(arguments.iter().map(Given::Written));

@@ -140,11 +140,6 @@ pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variab
     variables.into_values().collect()
 }
 
-/// What a variable starts as a copy of.
-pub(super) fn origin_of(checker: &Checker<'_>, body: &Builder<'_>, local: LocalId) -> Origin {
-    Tracer { checker, body }.origin_of_local(local, MAX_STEPS)
-}
-
 struct Tracer<'t> {
     checker: &'t Checker<'t>,
     body: &'t Builder<'t>,
@@ -220,6 +215,17 @@ impl Tracer<'_> {
                 None => Origin::New,
             },
             ExprKind::Param(_) | ExprKind::Take(..) | ExprKind::ListSlice(..) => Origin::Value,
+            // Such a collection holds copies of the elements of another one.
+            ExprKind::Sorted(_) | ExprKind::Arithmetic(Arithmetic::JoinLists(_), ..) => {
+                Origin::Value
+            }
+            ExprKind::ListComprehension { clause, .. }
+            | ExprKind::SetComprehension { clause, .. }
+            | ExprKind::MapComprehension { clause, .. }
+                if matches!(clause.source, Source::Values(_)) =>
+            {
+                Origin::Value
+            }
             _ => Origin::New,
         }
     }

@@ -7,20 +7,14 @@ use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
 
 impl Checker<'_> {
-    /// Looks at `for i, x in xs` and `for i in a..xs.len()`.
+    /// Reports a removal after which `for i, x in xs` or `for i in a..xs.len()` goes on.
     pub(super) fn check_removals(&mut self, clause: &Clause, body: &Block) {
         let list = match &clause.source {
             Source::Values(list) => list,
             Source::Range(_, end) if let ExprKind::ListLen(list) = &end.kind => list,
             Source::Range(..) => return,
         };
-        if clause.key.is_some() {
-            self.warn_of_removal(list, clause.key, body);
-        }
-    }
-
-    /// Reports a removal from `list` after which the loop goes on. It counts only at `index`, if that is given.
-    pub(super) fn warn_of_removal(&mut self, list: &Expr, index: Option<LocalId>, body: &Block) {
+        let Some(index) = clause.key else { return };
         let text = self.source.slice(list.span);
         let mut search = Removals {
             is_list: &|place| self.source.slice(place.span) == text,
@@ -45,7 +39,7 @@ impl Checker<'_> {
 
 struct Removals<'r> {
     is_list: &'r dyn Fn(&Place) -> bool,
-    index: Option<LocalId>,
+    index: LocalId,
     found: Vec<Span>,
 }
 
@@ -79,9 +73,7 @@ impl Visitor for Removals<'_> {
     fn expr(&mut self, expr: &Expr) {
         if let ExprKind::Take(place, at) = &expr.kind
             && (self.is_list)(place)
-            && self
-                .index
-                .is_none_or(|index| matches!(at.kind, ExprKind::Local(local) if local == index))
+            && matches!(at.kind, ExprKind::Local(local) if local == self.index)
         {
             self.found.push(expr.span);
         }

@@ -147,6 +147,16 @@ impl Checker<'_> {
 
     /// Leaves out the state variables that are not `matched`. This ends, because no path is longer than its type is deep.
     pub(super) fn summaries(&self, bodies: &[BodyFlow], matched: &BTreeSet<Root>) -> Summaries {
+        self.summaries_by(bodies, matched, changes)
+    }
+
+    /// The same with another opinion on what an event changes.
+    pub(super) fn summaries_by(
+        &self,
+        bodies: &[BodyFlow],
+        matched: &BTreeSet<Root>,
+        changes: fn(&Event, &Summaries) -> Vec<Change>,
+    ) -> Summaries {
         let mut summaries = Summaries::new();
         let mut grew = true;
         while std::mem::take(&mut grew) {
@@ -160,6 +170,7 @@ impl Checker<'_> {
                     Root::Local(local) => local.0 < parameters,
                     Root::State(_) => matched.contains(&path.root),
                 });
+                let made = made.map(|(path, kind)| (Path { turn: None, ..path }, kind));
                 let made: BTreeSet<Change> = made.collect();
                 grew |= made.len() > summaries.get(&id).map_or(0, BTreeSet::len);
                 summaries.insert(id, made);

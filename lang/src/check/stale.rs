@@ -7,9 +7,10 @@ use std::collections::BTreeSet;
 
 use super::bodies::BodyFlow;
 use super::checker::Checker;
+use super::copies::{Copied, copy_in};
+use super::exact::ExactPath;
 use super::flow::{Builder, ChangeKind, Event, Path, Step, Store};
 use super::lost::overlap;
-use super::origin::{Origin, origin_of};
 use super::replaced::{Summaries, changes};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
@@ -22,27 +23,31 @@ pub(super) struct WriteBack {
     node: usize,
     span: Span,
     path: Path,
+    exact: ExactPath,
     /// The place, as it is written.
     place: String,
-    copy: LocalId,
+    copy: Copied,
     name: String,
     declared: Span,
-    /// Whether the value is just the copy's name.
-    is_plain: bool,
+    /// The assignments that give one of the copy's variables an unrelated value.
+    renewals: BTreeSet<Span>,
 }
 
-/// The variables that an expression reads.
-#[derive(Default)]
-struct Reads(BTreeSet<Root>);
-
-impl Visitor for Reads {
-    fn expr(&mut self, expr: &Expr) {
-        match expr.kind {
-            ExprKind::Local(local) => self.0.insert(Root::Local(local)),
-            ExprKind::State(state) => self.0.insert(Root::State(state)),
-            _ => false,
-        };
+/// Whether an expression reads a variable.
+fn reads(value: &Expr, root: Root) -> bool {
+    struct Search(Root, bool);
+    impl Visitor for Search {
+        fn expr(&mut self, expr: &Expr) {
+            self.1 |= match expr.kind {
+                ExprKind::Local(local) => self.0 == Root::Local(local),
+                ExprKind::State(state) => self.0 == Root::State(state),
+                _ => false,
+            };
+        }
     }
+    let mut search = Search(root, false);
+    walk::expr(&mut search, value);
+    search.1
 }
 
 impl Checker<'_> {
@@ -54,11 +59,15 @@ impl Checker<'_> {
     }
 
     fn write_back(&self, body: &Builder<'_>, store: &Store<'_>) -> Option<WriteBack> {
-        let mut reads = Reads::default();
-        walk::expr(&mut reads, store.value);
-        if reads.0.contains(&store.place.root) {
+        if reads(store.value, store.place.root) {
             return None;
         }
+        let exact = body.exact(store.place);
+        let copy = copy_in(self, body, store.value, &exact)?;
+        let variables = copy.variables.iter().map(|it| &body.scope.locals[it.0]);
+        let named = variables
+            .filter(|it| !it.is_hidden())
+            .min_by_key(|it| it.span)?;
         let mut place = self.source.slice(store.place.span).to_owned();
         // The span of `m.insert(key, value)` lacks the key.
         if let (true, Some(PathStep::Index { key, .. })) =
@@ -66,20 +75,24 @@ impl Checker<'_> {
         {
             place += &format!("[{}]", self.source.slice(key.span));
         }
-        let copy = reads.0.into_iter().find_map(|root| {
-            let Root::Local(local) = root else { return None };
-            let is_copy = || matches!(origin_of(self, body, local), Origin::Place(it) | Origin::Entry(it) if it == place);
-            (!body.scope.locals[local.0].is_hidden() && is_copy()).then_some(local)
-        })?;
+        let is_renewal = |it: &&Store| {
+            it.place.path.is_empty() && copy.is_in(it.place.root) && !reads(it.value, it.place.root)
+        };
         Some(WriteBack {
             node: store.node,
             span: store.span,
             path: body.path(store.place),
+            exact,
             place,
+            name: named.name.clone(),
+            declared: named.span,
+            renewals: body
+                .stores
+                .iter()
+                .filter(is_renewal)
+                .map(|it| it.span)
+                .collect(),
             copy,
-            name: body.scope.locals[copy.0].name.clone(),
-            declared: body.scope.locals[copy.0].span,
-            is_plain: matches!(store.value.kind, ExprKind::Local(_)),
         })
     }
 
@@ -94,8 +107,8 @@ impl Checker<'_> {
         }
         let summaries = self.summaries(bodies, &roots);
         for body in bodies {
-            for store in &body.write_backs {
-                let Some(change) = self.undone_change(body, store, &summaries) else {
+            for store in body.write_backs.iter().filter(|it| is_copied(it, bodies)) {
+                let Some(change) = undone_change(body, store, &summaries) else {
                     continue;
                 };
                 let WriteBack { name, place, .. } = store;
@@ -112,67 +125,72 @@ impl Checker<'_> {
             }
         }
     }
+}
 
-    /// A change of the original between the copy and the store.
-    fn undone_change(
-        &self,
-        body: &BodyFlow,
-        store: &WriteBack,
-        summaries: &Summaries,
-    ) -> Option<Span> {
-        let copy = Root::Local(store.copy);
-        let mut is_changed = !store.is_plain;
-        let mut is_taken_out = false;
-        let mut found = None;
-        body.graph
-            .search(store.node, &mut BTreeSet::new(), |event| {
-                let made = changes(event, summaries);
-                is_changed |= made.iter().any(|(path, _)| path.root == copy);
-                let mut on_original = made.iter().filter(|(path, _)| {
-                    path.root == store.path.root && may_meet(&path.steps, &store.path.steps)
-                });
-                match event {
-                    Event::Bind(local) => return *local != store.copy,
-                    Event::Change(ChangeKind::Replace, target)
-                        if target.path.root == copy && target.path.steps.is_empty() =>
-                    {
-                        return false;
-                    }
-                    Event::Change(kind, target) if let Some((path, _)) = on_original.next() => {
-                        let inside = self.source.slice(target.span).strip_prefix(&store.place);
-                        if path.steps.len() <= store.path.steps.len()
-                            && matches!(kind, ChangeKind::Replace | ChangeKind::Remove)
-                        {
-                            is_taken_out |= path.steps.len() < store.path.steps.len()
-                                || *kind == ChangeKind::Remove
-                                || inside == Some("");
-                        } else if inside
-                            .is_some_and(|rest| rest.is_empty() || rest.starts_with(['.', '[']))
-                        {
-                            found = Some(target.whole);
-                        }
-                    }
-                    Event::Call(_, _, span)
-                        if on_original.any(|change| reaches(change, &store.path)) =>
-                    {
-                        found = Some(*span)
-                    }
-                    _ => {}
-                }
-                true
+/// A `proc` returns a copy only if it reads the place.
+fn is_copied(store: &WriteBack, bodies: &[BodyFlow]) -> bool {
+    let Some(getter) = store.copy.getter else {
+        return true;
+    };
+    let callee = bodies.iter().filter(|body| body.function == Some(getter));
+    callee.flat_map(|body| &body.graph.nodes).any(|node| {
+        matches!(&node.event, Event::Read(path) if path.root == store.path.root
+            && path.steps.len() <= store.path.steps.len()
+            && overlap(&path.steps, &store.path.steps))
+    })
+}
+
+/// A change of the original between the copy and the store.
+fn undone_change(body: &BodyFlow, store: &WriteBack, summaries: &Summaries) -> Option<Span> {
+    let keys = store.exact.key_variables();
+    let mut is_changed = !store.copy.is_plain;
+    let mut is_excused = false;
+    let mut found = None;
+    body.graph
+        .search(store.node, &mut BTreeSet::new(), |event| {
+            let made = changes(event, summaries);
+            is_changed |= made.iter().any(|(path, _)| store.copy.is_in(path.root));
+            // The same key may name another entry now.
+            is_excused |= made
+                .iter()
+                .any(|(path, _)| path.root != store.path.root && keys.contains(&path.root));
+            let mut on_original = made.iter().filter(|(path, _)| {
+                path.root == store.path.root && may_meet(&path.steps, &store.path.steps)
             });
-        found.filter(|_| is_changed && !is_taken_out)
-    }
+            match event {
+                Event::Bind(local) => return *local != store.copy.start,
+                Event::Change(_, target) if store.renewals.contains(&target.whole) => return false,
+                Event::Change(kind, target) if let Some((path, _)) = on_original.next() => {
+                    if path.steps.len() <= store.path.steps.len()
+                        && matches!(kind, ChangeKind::Replace | ChangeKind::Remove)
+                    {
+                        is_excused |= path.steps.len() < store.path.steps.len()
+                            || *kind == ChangeKind::Remove
+                            || target.exact == store.exact;
+                    } else if target.exact.is_within(&store.exact) {
+                        found = Some(target.whole);
+                    }
+                }
+                Event::Call(_, _, span)
+                    if on_original.any(|change| reaches(change, &store.path)) =>
+                {
+                    found = Some(*span)
+                }
+                _ => {}
+            }
+            true
+        });
+    found.filter(|_| is_changed && !is_excused)
 }
 
 /// Whether two paths may share a part. Different literal keys do not.
-fn may_meet(ours: &[Step], theirs: &[Step]) -> bool {
+pub(super) fn may_meet(ours: &[Step], theirs: &[Step]) -> bool {
     let differ = |steps: (&Step, &Step)| matches!(steps, (Step::Key(Some(ours)), Step::Key(Some(theirs))) if ours != theirs);
     overlap(ours, theirs) && !ours.iter().zip(theirs).any(differ)
 }
 
 /// Whether a change on an overlapping path alters the value at `original`. Adding or removing its neighbours does not.
-fn reaches((path, kind): &(Path, ChangeKind), original: &Path) -> bool {
+pub(super) fn reaches((path, kind): &(Path, ChangeKind), original: &Path) -> bool {
     match kind {
         ChangeKind::Remove => path.steps.len() > original.steps.len(),
         _ => path.steps.len() >= original.steps.len(),

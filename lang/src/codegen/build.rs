@@ -9,6 +9,7 @@ use pasc_vm::Program;
 use pasc_vm::program::{MessageSchema, Region};
 use pasc_vm::verify::{Fault, verify};
 
+use super::attempt::mark_appends;
 use super::generator::{Caller, Generator};
 use super::rebuilt;
 use super::scripts::Script;
@@ -85,6 +86,7 @@ fn generate_except(
     generator.called_functions();
     let functions = generator.functions.keys().copied().collect();
     let mut program = generator.finish(files)?;
+    mark_appends(module, &mut program);
     let hidden = module.probe_messages.iter().filter(|_| build.with_tests);
     program
         .messages

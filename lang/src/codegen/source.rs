@@ -12,7 +12,7 @@ use super::analysis::leaves_early;
 use super::code::{Code, Mark, Operand, Slot};
 use super::memory::Location;
 use super::ordered::Ranks;
-use super::shapes::builtin_name;
+use super::shapes::{builtin_name, is_builtin};
 use super::views::Role;
 use crate::aliases::{Choice, Loop, Note, has_containers};
 use crate::source::Span;
@@ -137,6 +137,13 @@ impl Code<'_, '_> {
 
     /// Goes over a list, set or map.
     pub(super) fn collection_loop(&mut self, source: &Expr, turns: &Turns<'_, Self>) {
+        if let ExprKind::Call(function, arguments) = &source.kind
+            && let [Argument::Value(data)] = &arguments[..]
+            && self.generator.optimises
+            && is_builtin(self.module(), *function, "bytes_to_list")
+        {
+            return self.byte_loop(data, turns);
+        }
         let (site, span) = (self.site(source, Role::Loop), source.span);
         let whole = (&[][..], source, Shape::Whole);
         let derived = self.derived(source);
@@ -194,6 +201,31 @@ impl Code<'_, '_> {
             self.entries(values, base, shape, (&turns.clause.window, bounds), turns);
         }
         self.close(before);
+    }
+
+    /// Goes over the numbers in bytes, without making their list.
+    fn byte_loop(&mut self, data: &Expr, turns: &Turns<'_, Self>) {
+        let span = data.span;
+        let mut noted = self.noted(self.site(data, Role::Loop), data.ty, span);
+        noted.may_reuse = false;
+        noted.may_detach = false;
+        let view = self.value(data);
+        let bytes = self.lend(noted, view, None, span);
+        let src = bytes.register;
+        let number = self.word(0, None, span);
+        let index = number.register;
+        let length = self.produce(None, span, |dst| Instruction::BytesLen { dst, src });
+        self.count(number, length, span, turns.next, turns.end, |code| {
+            code.turn(turns, |code| {
+                code.bind_register(turns.clause.key, index, span);
+                if let Some(local) = turns.clause.value {
+                    let byte =
+                        code.produce(None, span, |dst| Instruction::ByteAt { dst, src, index });
+                    code.declare(local, Slot::Register(byte.register));
+                }
+            });
+        });
+        self.release(bytes);
     }
 
     /// The type of the elements or values that a loop reads, unless it reads only keys.

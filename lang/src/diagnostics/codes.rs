@@ -168,9 +168,10 @@ codes! {
     CONSTANT_IN_PATTERN = "W0010" Warning "constant looks like a new variable"
     PART_MAY_BE_REPLACED = "W0011" Warning "matched value may be replaced"
     STALE_COPY = "W0012" Warning "old copy undoes a change"
-    REMOVAL_IN_LOOP = "W0013" Warning "removal inside a loop over the list"
+    REMOVAL_IN_LOOP = "W0013" Warning "collection changed inside a loop over it"
     REPEATED_KEY = "W0014" Warning "repeated key"
     ALWAYS_FAILS = "W0015" Warning "operation always fails"
+    LOST_FRACTION = "W0016" Warning "quotient loses its fraction"
 
     UPGRADE_HANDLER = "W0020" Warning "`on upgrade` may run twice, or never"
     LETTER_AS_ANSWER = "W0021" Warning "letter can become the answer"

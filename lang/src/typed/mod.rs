@@ -3,9 +3,11 @@
 //! Names are resolved and every expression has a type from the machine's type table.
 
 pub(crate) mod constant;
+pub(crate) mod keys;
 pub(crate) mod rewrite;
 #[doc(hidden)]
 pub(crate) mod script;
+pub(crate) mod term;
 mod tree;
 pub(crate) mod walk;
 

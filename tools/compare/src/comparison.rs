@@ -3,17 +3,23 @@
 //! Correct builds differ in the resources that they use, and in where they put values. So both get generous limits, and
 //! a step that differs runs again with [`Answers::Fixed`], which hides the layout of memory from the program. Only a
 //! difference that remains is reported.
+//!
+//! Generous limits would hide an optimisation that makes a step too expensive. So the optimised build first runs within the process's
+//! own limits. If it reaches one that the unoptimised build stays within, that is a difference too.
 
-use crate::pair::{Pair, Trial};
+use crate::pair::{Pair, Trial, does_more};
 use crate::report;
+use crate::values::Mismatch;
 use crate::verdict::{Skip, Verdict};
 use pasc_vm::Program;
+use pasc_vm::error::ErrorCode;
 use pasc_vm::extension::observer;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::trial::{self, Answers};
 use pasc_vm::process::{Input, Options};
 use pasc_vm::program::HandlerId;
 use pasc_vm::verify::Verified;
+use std::collections::BTreeMap;
 
 /// How many times a process's own limit the builds may use, or the default limit if that is higher.
 const GENEROUS: [(&str, u64); 3] = [
@@ -58,18 +64,34 @@ pub enum Step<'a> {
     Probe(HandlerId),
 }
 
+/// Which limits the builds of a pair have.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Room {
+    /// Both have those of the process.
+    Own,
+    /// Only the unoptimised build has generous ones.
+    Mixed,
+    Generous,
+}
+
 /// Compares the builds for one process.
 pub struct Comparison<'p> {
     builds: Builds<'p>,
+    own_limits: Limits,
+    /// The options of the process, with generous limits.
     options: Options,
-    /// The pairs with real and with fixed answers. Each is started when it is needed.
-    pairs: [Option<Pair>; 2],
+    /// The pairs by their limits, and by whether their answers are fixed. Each is started when it is needed.
+    pairs: BTreeMap<(Room, bool), Pair>,
     work: u64,
 }
+
+/// A trial, and the limit that each build reached in it.
+type Outcome = (Trial, [Option<ErrorCode>; 2]);
 
 impl<'p> Comparison<'p> {
     /// A comparison for a process with these options.
     pub fn new(builds: Builds<'p>, options: &Options) -> Comparison<'p> {
+        let own_limits = options.limits;
         let mut options = Options {
             records: false,
             heartbeat: None,
@@ -81,8 +103,9 @@ impl<'p> Comparison<'p> {
         }
         Comparison {
             builds,
+            own_limits,
             options,
-            pairs: [None, None],
+            pairs: BTreeMap::new(),
             work: 0,
         }
     }
@@ -101,21 +124,43 @@ impl<'p> Comparison<'p> {
         if self.options.hash_key != trial::hash_key(state) {
             // A restored state brings its own key.
             self.options.hash_key = trial::hash_key(state);
-            self.pairs = [None, None];
+            self.pairs.clear();
         }
-        let found = match self.run(Answers::Real, state, step) {
+        let (mut trial, [reached, _]) = self.run(Room::Mixed, Answers::Real, state, step);
+        if let Some(limit) = reached
+            && self.is_reached_only_when_optimised(state, step)
+        {
+            let texts = [
+                format!("runtime error {}: {limit}", limit.code()),
+                "none".to_owned(),
+            ];
+            return self.differs(step, &[Mismatch::whole("the limit that is reached", texts)]);
+        }
+        if reached.is_some() || matches!(trial, Trial::Differs(_)) {
+            trial = self.run(Room::Generous, Answers::Real, state, step).0;
+        }
+        let found = match trial {
             Trial::Same => return Verdict::Same,
             Trial::Exhausted => return Verdict::Skipped(Skip::Limit),
             Trial::Differs(found) => found,
         };
-        match self.run(Answers::Fixed, state, step) {
+        match self.run(Room::Generous, Answers::Fixed, state, step).0 {
             Trial::Same => Verdict::Skipped(Skip::Layout),
             Trial::Exhausted => Verdict::Skipped(Skip::Limit),
-            Trial::Differs(_) => {
-                let step = report::step(self.builds.optimised(), step);
-                Verdict::Differs(report::text(&step, &found))
-            }
+            Trial::Differs(_) => self.differs(step, &found),
         }
+    }
+
+    fn is_reached_only_when_optimised(&mut self, state: &[u64], step: Step) -> bool {
+        !does_more(self.builds.optimised())
+            && [Answers::Real, Answers::Fixed].into_iter().all(|answers| {
+                matches!(self.run(Room::Own, answers, state, step).1, [Some(_), None])
+            })
+    }
+
+    fn differs(&self, step: Step, found: &[Mismatch]) -> Verdict {
+        let step = report::step(self.builds.optimised(), step);
+        Verdict::Differs(report::text(&step, found))
     }
 
     /// What the steps so far have cost, in a unit that takes about as long as an instruction.
@@ -123,30 +168,43 @@ impl<'p> Comparison<'p> {
         self.work
     }
 
-    fn run(&mut self, answers: Answers, state: &[u64], step: Step) -> Trial {
-        let slot = &mut self.pairs[usize::from(answers == Answers::Fixed)];
-        let pair = slot.take().or_else(|| {
-            let mut options = self.options.clone();
-            if answers == Answers::Fixed {
-                // A state that is nearly full may have room for the layout of only one build.
-                raise(&mut options.limits, "state_words", 2);
-            }
-            Pair::start(self.builds, &options, answers)
-        });
-        let Some(mut pair) = pair else {
-            return Trial::Exhausted;
+    fn start(&self, room: Room, answers: Answers) -> Option<Pair> {
+        let mut generous = self.options.clone();
+        let mut own = self.options.clone();
+        own.limits = self.own_limits;
+        if answers == Answers::Fixed {
+            // A state that is nearly full may have room for the layout of only one build.
+            raise(&mut generous.limits, "state_words", 2);
+        }
+        let options = match room {
+            Room::Own => [&own, &own],
+            Room::Mixed => [&own, &generous],
+            Room::Generous => [&generous, &generous],
+        };
+        Pair::start(self.builds, options, answers)
+    }
+
+    fn run(&mut self, room: Room, answers: Answers, state: &[u64], step: Step) -> Outcome {
+        let key = (room, answers == Answers::Fixed);
+        let Some(mut pair) = self
+            .pairs
+            .remove(&key)
+            .or_else(|| self.start(room, answers))
+        else {
+            return (Trial::Exhausted, [None; 2]);
         };
         // Only the process itself prints its `debug` values.
         let (trial, _) =
             observer::collect(|| pair.run(self.builds.optimised(), state, step, &mut self.work));
+        let reached = pair.reached;
+        // A pair that is dropped frees its memory.
         if !pair.is_short_of_memory() {
-            *slot = Some(pair);
-            return trial;
+            self.pairs.insert(key, pair);
         }
-        // An `attempt` may have hidden that the limit was reached. The pair is dropped to free its memory.
         match trial {
-            Trial::Same => Trial::Same,
-            _ => Trial::Exhausted,
+            // An `attempt` has caught a limit.
+            Trial::Differs(_) if reached[1].is_some() => (Trial::Exhausted, reached),
+            trial => (trial, reached),
         }
     }
 }

@@ -52,16 +52,18 @@ impl From<Failure> for End {
 }
 
 impl End {
+    /// The limit on a handler's work that it has reached.
+    fn limit(&self) -> Option<ErrorCode> {
+        match self {
+            End::Refused(Refusal::Fuel) => Some(ErrorCode::OutOfFuel),
+            End::Failed(Error(error)) => Some(error.code).filter(|code| limits_work(*code)),
+            _ => None,
+        }
+    }
+
     /// Whether it is a limit that correct builds reach at different points.
     fn is_exhausted(&self) -> bool {
-        use ErrorCode::{ArenaFull, CallDepth, OutOfFuel, OutOfMemory};
-        match self {
-            End::Refused(refusal) => *refusal == Refusal::Fuel,
-            End::Failed(Error(error)) => {
-                matches!(error.code, ArenaFull | CallDepth | OutOfFuel | OutOfMemory)
-            }
-            _ => false,
-        }
+        self.limit().is_some()
     }
 
     fn text(&self, program: &Program) -> String {
@@ -81,19 +83,27 @@ impl End {
     }
 }
 
+fn limits_work(code: ErrorCode) -> bool {
+    use ErrorCode::{ArenaFull, CallDepth, OutOfFuel, OutOfMemory};
+    matches!(code, ArenaFull | CallDepth | OutOfFuel | OutOfMemory)
+}
+
 /// A process of the optimised build, and one of the unoptimised build.
 pub(crate) struct Pair {
     processes: [Process<Plain>; 2],
     temporary_words: u64,
+    /// The limit on its work that each build reached in the last step, even if an attempt caught it.
+    pub(crate) reached: [Option<ErrorCode>; 2],
 }
 
 impl Pair {
-    /// Returns `None` if the parameters exceed the limits.
-    pub(crate) fn start(builds: Builds, options: &Options, answers: Answers) -> Option<Pair> {
-        let [optimised, unoptimised] = builds.0.map(|it| trial::start(it, options, answers).ok());
+    /// Each build gets its own options. Returns `None` if the parameters exceed the limits.
+    pub(crate) fn start(builds: Builds, options: [&Options; 2], answers: Answers) -> Option<Pair> {
+        let start = |index: usize| trial::start(builds.0[index], options[index], answers).ok();
         Some(Pair {
-            processes: [optimised?, unoptimised?],
-            temporary_words: options.limits.temporary_words,
+            processes: [start(0)?, start(1)?],
+            temporary_words: options[1].limits.temporary_words,
+            reached: [None; 2],
         })
     }
 
@@ -127,6 +137,10 @@ impl Pair {
             *work += state.len() as u64 / 4 + process.instructions_used();
             result
         });
+        for (index, end) in [&optimised.0, &unoptimised.0].into_iter().enumerate() {
+            let caught = self.processes[index].caught_limit();
+            self.reached[index] = end.limit().or(caught.filter(|code| limits_work(*code)));
+        }
         if optimised.0 != unoptimised.0 {
             return ends(program, &[optimised.0, unoptimised.0]);
         }
@@ -164,13 +178,16 @@ fn run(process: &mut Process<Plain>, step: Step) -> (End, Vec<u8>) {
     }
 }
 
+/// Whether the optimised build has `debug` statements or marks for coverage, which are work that the unoptimised build does not do.
+pub(crate) fn does_more(optimised: &Program) -> bool {
+    optimised.calls(Native::Show) || optimised.calls(Native::Reach)
+}
+
 fn ends(program: &Program, [optimised, unoptimised]: &[End; 2]) -> Trial {
     if optimised == unoptimised {
         return Trial::Same;
     }
-    // `debug` statements and the marks for coverage are work that only the optimised build does.
-    let does_more = program.calls(Native::Show) || program.calls(Native::Reach);
-    if unoptimised.is_exhausted() || does_more && optimised.is_exhausted() {
+    if unoptimised.is_exhausted() || does_more(program) && optimised.is_exhausted() {
         return Trial::Exhausted;
     }
     let texts = [optimised, unoptimised].map(|end| end.text(program));

@@ -183,6 +183,7 @@ impl Lane {
         let work = Work::new(words, Delta::new(poison), options.limits.instructions);
         let mut work = fixed::fill(work, &program, &params, &options.limits, &state)?;
         work.keeps_released_layout = program.keeps_released_layout();
+        work.appends_in_attempts = program.appends_in_attempts();
         let constants = Constants::new(&options, program, own_address);
         if !black_box(&options).is_as_sealed() || !black_box(&constants.program).is_intact() {
             return Err(damaged);

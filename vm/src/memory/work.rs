@@ -46,6 +46,8 @@ pub(crate) struct Work {
     pub(crate) reason: Vec<u8>,
     /// Whether memory must be used exactly as in `f147907`; see `Program::keeps_released_layout`.
     pub(crate) keeps_released_layout: bool,
+    /// Whether the program has the mark of `program/appends.rs`.
+    pub(crate) appends_in_attempts: bool,
     pub(crate) instances: Instances,
 }
 
@@ -68,6 +70,7 @@ impl Work {
             error_place: ErrorPlace::default(),
             reason: Vec::new(),
             keeps_released_layout: false,
+            appends_in_attempts: false,
             instances: Instances::default(),
         }
     }

@@ -60,6 +60,7 @@ fn copy_work(this: &mut Work, that: &Work) {
     let Work {
         view: _,
         keeps_released_layout: _,
+        appends_in_attempts: _,
         local,
         delta,
         fuel,

@@ -104,8 +104,9 @@ impl Visit for Work {
             attempts,
             error_place,
             reason,
-            // Only faults at the processor level reach this constant, and the inside of an extension.
+            // Only faults at the processor level reach these constants, and the inside of an extension.
             keeps_released_layout: _,
+            appends_in_attempts: _,
             instances: _,
         } = self;
         local.visit(v);

@@ -18,7 +18,9 @@ use super::{Program, instructions, released};
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
-pub const VERSION: u32 = 8;
+pub const VERSION: u32 = 9;
+/// The latest version for a program that uses only what 0.1.3 has.
+const BEFORE_APPENDS: u32 = 8;
 /// The latest version for a program that uses only what 0.1.2 has. That release must refuse all others; for example, it would mistake the
 /// mark of an open message for a mailbox.
 const RELEASED: u32 = 7;
@@ -74,8 +76,10 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let is_recent = program.calls(Native::FailWith)
         || program.prebuilt().next().is_some()
         || program.migrations_record().is_some();
-    let version = if needs_latest_version(program) {
+    let version = if program.appends_in_attempts() {
         VERSION
+    } else if is_after_format_7(program) {
+        BEFORE_APPENDS
     } else if is_recent {
         RELEASED
     } else {
@@ -91,7 +95,7 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     }
 }
 
-fn needs_latest_version(program: &Program) -> bool {
+fn is_after_format_7(program: &Program) -> bool {
     let marks = Marks::of(program);
     let mut natives = program
         .native_calls()

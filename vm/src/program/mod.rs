@@ -4,6 +4,8 @@
 //! trusted before [`crate::program::verify`] has seen it.
 
 pub mod abi;
+#[doc(hidden)]
+pub mod appends;
 pub mod assemble;
 pub(crate) mod conversion;
 #[doc(hidden)]

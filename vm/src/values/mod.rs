@@ -8,6 +8,7 @@ pub(crate) mod bytes;
 pub(crate) mod growing;
 mod halves;
 pub(crate) mod host;
+pub(crate) mod kept;
 pub(crate) mod list;
 pub(crate) mod map;
 pub(crate) mod moves;

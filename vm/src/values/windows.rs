@@ -8,6 +8,10 @@
 //! link it into a list of all such blocks, and it gets its bytes when the handler ends. So a committed state has no windows. The
 //! links are written through the log, and a savepoint has the head of the list, so a failed attempt restores both.
 //!
+//! An attempt may fill a buffer that is older than itself, and its failure then takes those bytes back. Only the value that it fails
+//! with can still refer to them, and `kept.rs` copies them first. That needs the mark of `program/appends.rs`; in any other program,
+//! the append starts a new buffer.
+//!
 //! Only [`slice`] makes the first window. Programs of earlier releases never call it, and keep their costs.
 
 use super::halves::{high, low, pair};
@@ -111,8 +115,8 @@ pub(super) fn extend(memory: &mut Memory<impl Role>, window: u64, more: u64) -> 
     let first = memory.read(buffer)?;
     let is_at_end = first & BUFFER != 0 && low(first) == start + length;
     let has_room = bytes::words_of(low(first) + added) <= high(first & !BUFFER);
-    // The value that an attempt fails with may be a window, so nothing may take back its bytes.
-    if !is_at_end || !has_room || memory.work.local.is_tracked(buffer) {
+    let may_fill = memory.work.appends_in_attempts || !memory.work.local.is_tracked(buffer);
+    if !is_at_end || !has_room || !may_fill {
         let spare = if is_at_end && !has_room {
             length / 2
         } else {
@@ -125,6 +129,15 @@ pub(super) fn extend(memory: &mut Memory<impl Role>, window: u64, more: u64) -> 
     }
     fill(memory, buffer, more)?;
     new(memory, pair(buffer, start), length + added)
+}
+
+/// A string of the lane with the same bytes, which a failure of the innermost attempt does not take back.
+pub(super) fn lasting(memory: &mut Memory<impl Role>, string: u64) -> Result<u64, Stop> {
+    let (block, _) = locate(memory, string)?;
+    if block != string && memory.work.local.is_tracked(block) && memory.read(block)? & BUFFER != 0 {
+        return flatten(memory, string);
+    }
+    Ok(string)
 }
 
 /// Appends a string of the lane to a buffer that has room for it.

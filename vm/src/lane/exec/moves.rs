@@ -72,7 +72,10 @@ impl<R: Role> Step<'_, '_, R> {
         let (types, ty) = (self.types(), type_of(word));
         let (place, value) = (self.get(word.a()), self.get(word.b()));
         let memory = &mut self.context.memory;
-        let copy = values::own(memory, types, ty, value)?;
+        let mut copy = values::own(memory, types, ty, value)?;
+        if memory.work.appends_in_attempts {
+            copy = values::kept::protect(memory, types, ty, copy)?;
+        }
         if !types.is_in_place(ty) {
             return memory.write_kept(place, copy);
         }
