@@ -55,14 +55,25 @@ pub(super) fn decide(types: &TypeTable, steps: &Steps, trace: &Trace, plan: &mut
     changed || build_unstored_sums(steps, plan)
 }
 
-/// Lets the lists own their elements that cannot borrow them, or else copies the first element that needs it. Returns whether there was any.
+/// Lets the lists own their elements that cannot borrow them, or else copies the elements that need it. Returns whether there was any.
 fn recall_loans(steps: &Steps, trace: &Trace, plan: &mut Plan) -> bool {
     for site in &trace.recalled_lists {
         plan.choose(*site, Choice::Copy);
     }
-    let element = trace.recalled_elements.iter().min();
-    !trace.recalled_lists.is_empty()
-        || element.is_some_and(|step| plan.choose(steps.value(*step).site, Choice::Copy))
+    if !trace.recalled_lists.is_empty() {
+        return true;
+    }
+    let elements: BTreeSet<usize> = trace.recalled_elements.iter().copied().collect();
+    let mut changed = false;
+    for &step in &elements {
+        // A value that comes from an earlier one may need no copy once that has one.
+        let sources = trace.sources.get(&step).into_iter().flatten();
+        let mut origins = sources.flat_map(|source| &source.values);
+        if !origins.any(|origin| *origin < step && elements.contains(origin)) {
+            changed |= plan.choose(steps.value(step).site, Choice::Copy);
+        }
+    }
+    changed
 }
 
 /// A sum may take room in the state only on its way to another place. Returns whether any had to become a new list instead.

@@ -307,17 +307,11 @@ impl Tracer<'_> {
             return;
         }
         // A new value belongs to the record from now on; the record only borrows the others.
-        let loans = self.registers.loans(src).to_vec();
-        for loan in loans
-            .into_iter()
-            .filter(|loan| !loan.values.is_empty() || loan.borrower.is_some())
-        {
-            if let Some(record) = self.registers.0.get_mut(&base) {
-                record.add(&Loan {
-                    is_indirect: true,
-                    ..loan
-                });
-            }
+        let mut loans = self.registers.loans(src).to_vec();
+        loans.retain(|loan| !loan.values.is_empty() || loan.borrower.is_some());
+        loans.iter_mut().for_each(|loan| loan.is_indirect = true);
+        if let Some(record) = self.registers.0.get_mut(&base) {
+            record.add_all(&loans);
         }
     }
 

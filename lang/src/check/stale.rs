@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 use super::bodies::BodyFlow;
 use super::checker::Checker;
 use super::copies::{Copied, copy_in};
-use super::exact::ExactPath;
+use super::exact::{ExactPath, ExactStep};
 use super::flow::{Builder, ChangeKind, Event, Path, Step, Store};
 use super::lost::overlap;
 use super::replaced::{Summaries, changes};
@@ -62,8 +62,19 @@ impl Checker<'_> {
         if reads(store.value, store.place.root) {
             return None;
         }
-        let exact = body.exact(store.place);
-        let copy = copy_in(self, body, store.value, &exact)?;
+        let mut path = body.path(store.place);
+        let mut exact = body.exact(store.place);
+        let mut value = store.value;
+        // `main = some(copy)` stores the content of the option.
+        if let ExprKind::Record(slots) = &value.kind
+            && let [_, content] = &slots[..]
+            && self.option_value(value.ty).is_some()
+        {
+            path.steps.push(Step::Field(1));
+            exact.steps.push(ExactStep::Field(1));
+            value = content;
+        }
+        let copy = copy_in(self, body, value, &exact)?;
         let variables = copy.variables.iter().map(|it| &body.scope.locals[it.0]);
         let named = variables
             .filter(|it| !it.is_hidden())
@@ -81,7 +92,7 @@ impl Checker<'_> {
         Some(WriteBack {
             node: store.node,
             span: store.span,
-            path: body.path(store.place),
+            path,
             exact,
             place,
             name: named.name.clone(),
@@ -160,6 +171,8 @@ fn undone_change(body: &BodyFlow, store: &WriteBack, summaries: &Summaries) -> O
             match event {
                 Event::Bind(local) => return *local != store.copy.start,
                 Event::Change(_, target) if store.renewals.contains(&target.whole) => return false,
+                // Only `entry` changes a place without code around it, and it just adds a missing key.
+                Event::Change(ChangeKind::Replace, target) if target.whole == target.span => {}
                 Event::Change(kind, target) if let Some((path, _)) = on_original.next() => {
                     if path.steps.len() <= store.path.steps.len()
                         && matches!(kind, ChangeKind::Replace | ChangeKind::Remove)
