@@ -1,5 +1,5 @@
 //! How long a large program takes to compile: makes one of 10,000 lines of handlers as people write
-//! them, compiles it five times, and prints the median. Fails above one second.
+//! them, and one with a long `match`. Compiles each five times, and prints the median. Fails above one second.
 #![allow(
     clippy::disallowed_macros,
     clippy::disallowed_methods,
@@ -16,7 +16,9 @@ use pasc_lang::{SourceFile, compile_tests};
 
 /// The least number of lines.
 const LINES: usize = 10_000;
-/// How often it is compiled.
+/// The arms of the long `match`.
+const ARMS: usize = 100;
+/// How often each is compiled.
 const ROUNDS: usize = 5;
 /// The longest time that the median may take.
 const MOST: Duration = Duration::from_secs(1);
@@ -149,8 +151,54 @@ fn program() -> String {
     )
 }
 
+/// One handler, into which all procs are inlined.
+fn long_match() -> String {
+    let (mut procs, mut arms) = (String::new(), String::new());
+    for n in 0..ARMS {
+        let _ = writeln!(
+            procs,
+            r#"proc command{n}(key: text, count: int) -> Answer {{
+    let rich = accounts.values().filter(it => it.balance > {n})
+    for account in rich {{ if count == 3 {{ return Answer.One(account) }} }}
+    if count == 4 {{ return Answer.Many(rich) }}
+    var top = rich[0]
+    top.history.push(count)
+    let second = rich[1]
+    accounts[key].history.push(1)
+    best.push(top)
+    if count == 2 {{ return Answer.One(second) }}
+    Answer.No("{{key}} at {n}")
+}}"#
+        );
+        let _ = writeln!(arms, "        {n} => command{n}(m.key, m.count)");
+    }
+    format!(
+        "record Account {{ balance: int, name: text, history: list<int> }}
+enum Answer {{ No(text), One(Account), Many(list<Account>) }}
+message Do {{ command: int, key: text, count: int }}
+message Done {{ answer: Answer }}
+state {{ accounts: map<text, Account>, best: list<Account> }}
+{procs}on Do(m) {{
+    let answer = match m.command {{
+{arms}        _ => Answer.No(m.key)
+    }}
+    reply Done {{ answer }}
+}}
+"
+    )
+}
+
 fn main() -> ExitCode {
-    let source = SourceFile::new("large.pasc", program());
+    let results = [program(), long_match()].map(is_quick);
+    if results.contains(&false) {
+        ExitCode::FAILURE
+    } else {
+        ExitCode::SUCCESS
+    }
+}
+
+fn is_quick(text: String) -> bool {
+    let source = SourceFile::new("large.pasc", text);
     let mut times = Vec::new();
     for _ in 0..ROUNDS {
         let start = Instant::now();
@@ -160,7 +208,7 @@ fn main() -> ExitCode {
             for one in found.iter().filter(|one| one.is_error()).take(3) {
                 println!("{}", pasc_lang::render(one, &source));
             }
-            return ExitCode::FAILURE;
+            return false;
         }
     }
     times.sort();
@@ -170,9 +218,5 @@ fn main() -> ExitCode {
         source.text.lines().count(),
         source.text.len()
     );
-    if median < MOST {
-        ExitCode::SUCCESS
-    } else {
-        ExitCode::FAILURE
-    }
+    median < MOST
 }

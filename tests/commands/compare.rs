@@ -162,6 +162,30 @@ fn a_step_that_exhausts_the_unoptimised_build_is_noted_and_later_ones_are_compar
 }
 
 #[test]
+fn a_limit_that_only_the_optimised_build_reaches_is_a_difference_even_if_an_attempt_hides_it() {
+    // The generous limits of the comparison allow this depth, but those of the process do not.
+    let deep = "fn deep(n: int) -> int { if n == 0 { 0 } else { deep(n - 1) } }\n";
+    let depth = 2 * pasc_vm::limits::Limits::default().call_depth;
+    let calling = |handler: &str| format!("{deep}{}", program("n: int = 0", handler, 1));
+    let cheap = calling("n = deep(1)");
+    for handler in [
+        format!("n = deep({depth})"),
+        format!("attempt {{ n = deep({depth}) }}"),
+    ] {
+        let costly = calling(&handler);
+        let failed = compared(&costly, &cheap, Effort::Bounded).unwrap_err();
+        assert!(
+            failed.text.contains("the limit that is reached"),
+            "{}",
+            failed.text
+        );
+    }
+    let caught = calling(&format!("attempt {{ n = deep({depth}) }}"));
+    let tally = compared(&caught, &caught, Effort::Bounded).unwrap();
+    assert_eq!(notes(&tally), "");
+}
+
+#[test]
 #[ignore = "second tier: slow"]
 fn a_large_state_is_compared_at_intervals_unless_every_step_is_asked_for() {
     let fill =

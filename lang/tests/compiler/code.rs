@@ -125,3 +125,17 @@ on Go {
     );
     assert!(copies.contains(" own "), "{copies}");
 }
+
+#[test]
+fn only_a_program_that_may_append_to_a_slice_in_an_attempt_needs_format_9() {
+    let version = |handler: &str| {
+        let text = format!(
+            "message Go {{ t: text }}\nstate {{ t: text }}\nproc add() {{ t += \"!\" }}\non Go(m) {{ add(); {handler} }}"
+        );
+        let file = pasc_vm::program::file::write(&program(&SourceFile::new("code.pasc", text)));
+        file.unwrap()[4]
+    };
+    assert_eq!(version("t = m.t.trim(); attempt { add() }"), 9);
+    assert!(version("t = m.t; attempt { add() }") < 9);
+    assert!(version("attempt { t = m.t.trim() }; add()") < 9);
+}

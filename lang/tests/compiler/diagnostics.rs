@@ -115,6 +115,7 @@ fn cases() -> Vec<(&'static str, String)> {
         ("W0013", "fn f(var xs: list<int>) { for i, x in xs { if x > 0 { xs.remove(i) } } }\n".to_string()),
         ("W0014", on("total = {1: 2, 1: 3}.len()")),
         ("W0015", on("total = m.n / 0")),
+        ("W0016", format!("use std.decimal\n{}", on("total = (m.n / 100).to_decimal().to_int()"))),
         ("E0320", "migration 0 first {}\n".to_string()),
         ("E0321", "message Done status 204 {}\n".to_string()),
         ("W0020", "state { n: int = 0 }\non upgrade { n *= 100 }\n".to_string()),
