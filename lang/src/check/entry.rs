@@ -128,6 +128,7 @@ impl Checker<'_> {
             ty: value.ty,
             span,
         };
+        self.scope.added_keys.insert(span);
         let kind = StatementKind::Put { place, value };
         let add = Block::new(vec![Statement { kind, span }]);
         let kind = StatementKind::If {

@@ -48,7 +48,7 @@ pub(super) enum ChangeKind {
     Replace,
     /// An operator changes it. A list keeps the elements that it has.
     Update,
-    /// The list or set gets an element, and keeps the others where they are.
+    /// The collection gets an element, and keeps the others where they are.
     Grow,
     /// The path ends in a key that is removed, or in an index whose element may be removed or moved.
     Remove,
@@ -398,6 +398,17 @@ impl<'b> Builder<'b> {
         let first_node = self.nodes.len();
         self.expr(value);
         self.keys(before);
+        if let [PathStep::Index { container, .. }] = last
+            && self.scope.added_keys.contains(&span)
+        {
+            let map = Place {
+                path: before.to_vec(),
+                ty: *container,
+                ..*place
+            };
+            let target = self.target(&map, span, false);
+            return self.add(Event::Change(ChangeKind::Grow, target));
+        }
         self.store(place, value, span, first_node, true);
     }
 

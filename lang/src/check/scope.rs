@@ -1,6 +1,6 @@
 //! What the checker knows about the body that it is checking: its variables, effects and calls.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::TypeId;
 
@@ -136,6 +136,8 @@ pub(super) struct Scope {
     pub(super) alias_uses: BTreeMap<Span, LocalId>,
     /// The defaults of the entries whose places are being checked, by the span of their keys.
     pub(super) entry_defaults: BTreeMap<Span, Expr>,
+    /// The statements that add the missing key of an entry, and so replace no value.
+    pub(super) added_keys: BTreeSet<Span>,
     /// The sketches of expressions that were needed so far.
     pub(super) sketches: BTreeMap<Span, Sketch>,
     /// The statements without errors of the last block that had some.
@@ -173,6 +175,7 @@ impl Scope {
             effects: Effects::default(),
             alias_uses: BTreeMap::new(),
             entry_defaults: BTreeMap::new(),
+            added_keys: BTreeSet::new(),
             sketches: BTreeMap::new(),
             remains: None,
             rejected: Vec::new(),
