@@ -28,9 +28,14 @@ fn a_bare_test_checks_the_tests_the_traces_and_the_listing() {
 #[test]
 fn a_bare_run_gives_the_tables_in_the_readme() {
     for name in examples_with("pasc.toml") {
-        let copy = folder(&format!("example_job_{name}"));
-        copy_folder(&root().join(home(&name)), &copy);
-        let has_state = content(&in_home(&name, "pasc.toml")).contains("\nstate = ");
+        let job = content(&in_home(&name, "pasc.toml"));
+        let has_state = job.contains("\nstate = ");
+        // Other examples can use modules outside their folder.
+        let mut copy = root().join(home(&name));
+        if has_state || job.contains("\n[output.") {
+            let original = std::mem::replace(&mut copy, folder(&format!("example_job_{name}")));
+            copy_folder(&original, &copy);
+        }
         let first_run: &[&str] = if has_state {
             &["run", "--new-state"]
         } else {

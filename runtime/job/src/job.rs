@@ -8,6 +8,9 @@ use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
 use std::path::{Path, PathBuf};
 
+/// In the name of a result, this stands for the number of the run.
+pub(crate) const RUN: &str = "{run}";
+
 #[derive(Clone, PartialEq)]
 pub struct Job {
     /// The job file, if there is one.
@@ -135,4 +138,17 @@ pub fn find_process(addresses: &[&str], address: &str) -> Result<usize, Failed> 
             "there is no process `{address}`; there are {known}{hint}"
         ))
     })
+}
+
+/// The state before the last run.
+pub(crate) fn previous(state: &Path) -> PathBuf {
+    state.with_added_extension("previous")
+}
+
+/// The name of a result in a run.
+pub(crate) fn numbered(result: &Path, run: u64) -> PathBuf {
+    match result.to_str() {
+        Some(name) => name.replace(RUN, &format!("{run:04}")).into(),
+        None => result.to_owned(),
+    }
 }

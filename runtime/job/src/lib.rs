@@ -21,6 +21,7 @@ pub mod options;
 pub mod plan;
 pub mod printer;
 pub mod replay;
+pub mod resume;
 pub mod schedule;
 pub mod state;
 pub mod world;

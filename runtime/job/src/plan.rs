@@ -40,7 +40,7 @@ pub struct Plan {
     pub resumed_at: Option<u64>,
     /// Whether a later run would fire the timers that this one leaves.
     pub keeps_timers: bool,
-    /// The state of a job, once it has been [opened](crate::state::open).
+    /// The state of a job, once it has been [opened](crate::resume::open).
     pub state: Option<Carried>,
     pub policy: Policy,
     pub stdout: Printing,

@@ -6,7 +6,7 @@ use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::program::FieldDefault;
 use pasc_vm::record::contents::{Item, Part};
-use pasc_vm::types::{Type, TypeId, TypeTable};
+use pasc_vm::types::TypeTable;
 use serde_json::Value as Json;
 
 /// Appends a line without its end.

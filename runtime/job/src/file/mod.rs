@@ -6,10 +6,9 @@ pub mod keys;
 mod parse;
 pub mod patterns;
 
-use crate::job::{Input, Job, Output};
+use crate::job::{Input, Job, Output, RUN, numbered, previous};
 use crate::options::printing::{Format, OutputArgs};
 use crate::options::{InputArgs, words};
-use crate::state;
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::near::did_you_mean;
 use patterns::resolved;
@@ -204,7 +203,7 @@ impl JobFile {
         if !args.process.is_empty() {
             return wrong("a state holds one process, so this job cannot have `process`");
         }
-        if self.is_used(job, file) || self.is_used(job, &state::previous(file)) {
+        if self.is_used(job, file) || self.is_used(job, &previous(file)) {
             return wrong(
                 "the state or its `.previous` is also an input of this job, or matches an input's pattern; choose another name or folder",
             );
@@ -239,16 +238,16 @@ impl JobFile {
         let mut states = job
             .state
             .iter()
-            .flat_map(|file| [file.clone(), state::previous(file)]);
+            .flat_map(|file| [file.clone(), previous(file)]);
         if states.any(|state| resolved(&state) == place) {
             return wrong("this file holds the job's state; choose another name for the result");
         }
-        if job.state.is_none() && table.files.names[0].contains(state::RUN) {
+        if job.state.is_none() && table.files.names[0].contains(RUN) {
             return wrong(
                 "only a job with a `state` counts its runs, so the name cannot have `{run}`",
             );
         }
-        if self.is_used(job, &state::numbered(&file, 1)) {
+        if self.is_used(job, &numbered(&file, 1)) {
             return wrong(&format!(
                 "{} is also an input of this job, or matches an input's pattern; choose another name or folder for the result",
                 file.display()

@@ -192,7 +192,7 @@ impl<'a> Schedule<'a> {
             time: self.timeline.now,
             last_input: self.members[0].committed,
             outputs: self.members[0].outputs,
-            ..state.header_after(&self.feed, self.plan)?
+            ..state.header_after(&self.feed, &self.plan.reading)?
         })
     }
 

@@ -5,6 +5,7 @@
 
 use super::{World, agreed};
 use crate::commit::Draft;
+use crate::job::previous;
 use crate::machine::ended;
 use crate::state::format::{self, Flaw, Header};
 use crate::state::{self, Carried};
@@ -44,7 +45,7 @@ impl<'a> World<'a> {
         }
         let old = &first.places.old;
         let mut source = File::open(old).map_err(|error| Failed::read(old.display(), &error))?;
-        let paths = [first, last].map(|carried| state::previous(&carried.places.new));
+        let paths = [first, last].map(|carried| previous(&carried.places.new));
         let draft = self
             .previous_draft
             .insert(Draft::create(paths.each_ref().map(|path| &**path))?);

@@ -11,7 +11,7 @@ timer idle(int)
 timer tick
 proc report(what: text, user: int) { send "log", Seen { what, user, at: now, luck: random(1000) } }
 on start { starts += 1; set tick in 45m }
-on Visit(m) if m.user != 0 {
+on Visit(m) when m.user != 0 {
     visits[m.user] = visits.get_or(m.user, 0) + 1
     if m.minutes == 0 { cancel idle(m.user) } else { set idle(m.user) in m.minutes * 10m }
     send self, Echo { user: m.user }

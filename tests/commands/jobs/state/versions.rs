@@ -77,7 +77,7 @@ fn a_changed_program_needs_a_migration_where_a_service_would() {
 
     let migrated = |value: &str| {
         format!(
-            "{renamed}record Old {{ rows: int }}\nmigration 1 rename(old: Old) {{ lines = {value} }}\n"
+            "{renamed}drop rows\nrecord Old {{ rows: int }}\nmigration 1 rename(old: Old) {{ lines = {value} }}\n"
         )
     };
     desk.write("main.pasc", migrated("1 / (old.rows - 3)"));

@@ -25,7 +25,7 @@ use pasc_compare::Effort;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::review::Review;
 use pasc_job::plan::Plan;
-use pasc_job::state::Start;
+use pasc_job::resume::Start;
 use std::path::Path;
 use watchers::Watchers;
 

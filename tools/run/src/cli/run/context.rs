@@ -11,7 +11,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_console::review::Review;
 use pasc_job::machine::Subject;
-use pasc_job::state::Start;
+use pasc_job::resume::Start;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
 use std::cell::RefCell;

@@ -8,7 +8,7 @@ use crate::run::{Question, reports};
 use pasc_console::exit::Failed;
 use pasc_host::guard::{Damaged, twice};
 use pasc_job::plan::Plan;
-use pasc_job::state::{self, Start};
+use pasc_job::resume::Start;
 use pasc_vm::Program;
 use std::hash::{BuildHasher, RandomState};
 
@@ -82,7 +82,7 @@ pub(super) fn resume(
         Ok::<_, Failed>(both[side].state_places())
     })?;
     if let [Some(first), Some(second)] = places {
-        return state::open(both.map(|request| &request.job), [first, second], plans);
+        return pasc_job::resume::open(both.map(|request| &request.job), [first, second], plans);
     }
     let mut image = None;
     twice("the saved state", |side| {

@@ -1,7 +1,7 @@
 //! Reads an input before the run does, to find out whether the state has it already.
 
-use super::format::CountedFile;
 use crate::feed::{Reading, Source};
+use crate::state::format::CountedFile;
 use pasc_console::exit::Failed;
 use pasc_console::interrupt;
 use pasc_host::guard::twice;

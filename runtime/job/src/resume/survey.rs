@@ -8,10 +8,10 @@
 //! | neither | read |
 
 use super::content::{Content, has_records, is_pipe};
-use super::format::{CountedFile, Header};
 use crate::file::patterns::resolved;
 use crate::job::Job;
 use crate::plan::Plan;
+use crate::state::format::{CountedFile, Header};
 use pasc_console::exit::Failed;
 use pasc_console::report::count;
 use pasc_traces::doubt::{Cause, Doubt};
