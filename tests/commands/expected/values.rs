@@ -113,6 +113,9 @@ fn errors_failed_tests_and_debug_show_the_same_values() {
     assert_has(&said, &format!("m = {SHOWN_ORDER}"));
     assert_has(&said, &format!("while handling {SHOWN_ORDER}"));
     assert_has(&said, "the map has no key 2030-01-31");
+    project.expect(&format!("{RUN} --accept"), 0);
+    assert_has(&project.read("expected.jsonl"), "key 2030-01-31\"}");
+    project.expect(RUN, 0);
     let test = r#"test "sale" {
         send Order { name: "", amount: 24, day: Date { year: 2030, month: 1, day: 31 }, at: 0s } from "ann"
         expect Sale { gross: 24.29, day: Date { year: 2030, month: 2, day: 1 }, wait: 1500ms }

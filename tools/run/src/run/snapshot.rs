@@ -234,7 +234,7 @@ impl<'a> Snapshot<'a> {
         schedule: &Schedule,
     ) -> Result<bool, Failed> {
         self.begin_effect(schedule)?;
-        self.write(&failure.line())?;
+        self.write_formatted(|format| Ok(failure.line(format)))?;
         self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.failure(failure),
             Comparison::Loose(loose, _) => loose.take_failure(failure),
@@ -253,10 +253,6 @@ impl<'a> Snapshot<'a> {
         };
         let compared = lines.lines().try_for_each(|line| exact.state(line));
         compared.or_else(|problem| self.give_up(problem))
-    }
-
-    fn write(&mut self, line: &str) -> Result<(), Failed> {
-        self.write_formatted(|_| Ok(line.to_owned())).map(drop)
     }
 
     /// Returns the lines in the format of the comparison.

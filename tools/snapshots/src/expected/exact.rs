@@ -126,7 +126,7 @@ impl<'p> Exact<'p> {
 
     /// Returns whether the file has this failure anywhere.
     pub fn failure(&mut self, failure: &Failure) -> Result<bool, Problem> {
-        let line = failure.line();
+        let line = failure.line(self.format);
         self.output(&line)?;
         let left = self.failures.get_mut(&line).filter(|left| **left > 0);
         Ok(left.map(|left| *left -= 1).is_some() || !self.has_diverged)

@@ -1,6 +1,7 @@
 //! The lines for runtime errors and refusals.
 
-use pasc_vm::error::{Refusal, RuntimeError};
+use super::format::Format;
+use pasc_vm::error::{ErrorCode, Refusal, RuntimeError};
 use serde_json::Value as Json;
 
 const ERROR: &str = "error";
@@ -11,6 +12,8 @@ pub struct Failure {
     key: &'static str,
     code: String,
     cause: String,
+    /// Whether the cause has a value as source code, and no text that the program has built.
+    shows_value: bool,
 }
 
 impl Failure {
@@ -23,6 +26,7 @@ impl Failure {
             key: ERROR,
             code: error.code.code().to_string(),
             cause,
+            shows_value: error.code == ErrorCode::MissingKey,
         }
     }
 
@@ -31,6 +35,7 @@ impl Failure {
             key: REFUSED,
             code: refusal.code().to_string(),
             cause: refusal.to_string(),
+            shows_value: false,
         }
     }
 
@@ -39,8 +44,12 @@ impl Failure {
     }
 
     /// The line that expects it. It has no place in the source, which any edit could move.
-    pub fn line(&self) -> String {
-        let text = Json::from(self.cause.as_str());
+    pub fn line(&self, format: Format) -> String {
+        let text = Json::from(if self.shows_value {
+            format.path(&self.cause)
+        } else {
+            self.cause.clone()
+        });
         format!("{{\"{}\": \"{}\", \"text\": {text}}}", self.key, self.code)
     }
 
@@ -53,8 +62,10 @@ impl Failure {
     pub(super) fn fits(&self, line: &Json) -> bool {
         let text = line.get("text");
         let keys = 1 + usize::from(text.is_some());
+        let causes = [self.cause.clone(), Format::Readable.path(&self.cause)];
+        let is_part = |part: &str| causes.iter().any(|cause| cause.contains(part));
         line[self.key] == self.code
             && line.as_object().is_some_and(|object| object.len() == keys)
-            && text.is_none_or(|text| text.as_str().is_some_and(|part| self.cause.contains(part)))
+            && text.is_none_or(|text| text.as_str().is_some_and(is_part))
     }
 }

@@ -26,7 +26,7 @@ impl Format {
         }
     }
 
-    /// A path in the state, given as source code.
+    /// A path in the state or a key, given as source code.
     pub fn path(self, source: &str) -> String {
         match self {
             Format::Plain => source.to_owned(),

@@ -9,6 +9,7 @@ mod lines;
 pub use lines::split_checksum;
 
 use super::failure::Failure;
+use super::format::Format;
 use super::source::Source;
 use crate::align::align;
 use crate::difference::{CONTEXT, Style, between_in};
@@ -122,7 +123,8 @@ impl<'p> Loose<'p> {
         let found = rest.take_failure(failure);
         let is_expected = found.is_some();
         if is_expected || !failure.is_refusal() {
-            rest.got.push(found.unwrap_or_else(|| failure.line()));
+            rest.got
+                .push(found.unwrap_or_else(|| failure.line(Format::Readable)));
         }
         Ok(is_expected)
     }
@@ -203,7 +205,7 @@ impl WrongChecksums {
 impl Rest {
     /// Removes the first line that expects a failure, and returns its text. Only handwritten lines, which are few, need a search.
     fn take_failure(&mut self, failure: &Failure) -> Option<String> {
-        let mut text = failure.line();
+        let mut text = failure.line(Format::Readable);
         if !self.failures.contains_key(&text) {
             let next = self
                 .failures
