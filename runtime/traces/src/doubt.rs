@@ -40,6 +40,14 @@ causes! {
     Undelivered = "undelivered",
     /// A row looks like the total of the rows above it.
     TotalsRow = "totals-row",
+    /// A cell goes on after its closing quote.
+    BrokenQuotes = "broken-quotes",
+    /// The lines of a quoted cell look like rows.
+    RowsInCell = "rows-in-cell",
+    /// A row has more cells than the table has columns, and `--short-rows` allows uneven rows.
+    LongRow = "long-row",
+    /// Two spellings that may mean different things match one name.
+    AmbiguousName = "ambiguous-name",
     /// An input has the same file or content twice.
     DuplicateFile = "duplicate-file",
     /// A record is older than the one before it, and the program depends on the time.

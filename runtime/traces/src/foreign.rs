@@ -36,6 +36,8 @@ pub struct TableOptions {
     pub skipped_lines: Option<u64>,
     pub has_no_header: bool,
     pub has_no_quotes: bool,
+    /// Whether `\"` and `\\` in a quoted cell stand for a quote and a backslash.
+    pub has_backslash_escapes: bool,
     pub keeps_spaces: bool,
     /// Whether a row may leave out the empty cells at its end.
     pub has_short_rows: bool,

@@ -93,6 +93,9 @@ pub struct FileArgs {
     /// Read quotes in a table as ordinary characters
     #[arg(long, help_heading = FILES)]
     no_quotes: bool,
+    /// In a quoted cell, read `\"` as a quote and `\\` as a backslash
+    #[arg(long, conflicts_with = "no_quotes", help_heading = FILES)]
+    backslash_escapes: bool,
     /// Keep the spaces around cells that are not in quotes
     #[arg(long, help_heading = FILES)]
     keep_spaces: bool,
@@ -286,6 +289,7 @@ impl FileArgs {
                 skipped_lines: self.skip_lines,
                 has_no_header: self.no_header,
                 has_no_quotes: self.no_quotes,
+                has_backslash_escapes: self.backslash_escapes,
                 keeps_spaces: self.keep_spaces,
                 has_short_rows: self.short_rows,
                 footer: self.footer.clone(),

@@ -1,30 +1,44 @@
 //! Splits the lines of a table into cells.
 //!
-//! csv-core finds where each cell ends. It accepts any input, so this file adds the check that a stray quote swallows no rows.
+//! Most lines have no quote, and no space next to a delimiter. Such a line is split in blocks, and any other cell by cell.
 
+use super::block::{BLOCK_BYTES, Block};
+use super::members::MAX_MEMBERS;
 use super::{MAX_RECORD_BYTES, TableOptions};
-use crate::records::members::MAX_MEMBERS;
-use csv_core::{ReadFieldResult, ReaderBuilder, Terminator};
+use memchr::{memchr, memchr2};
 use std::ops::Range;
 
 /// Stands for the delimiter of a table with one column. UTF-8 never contains it.
 const NO_DELIMITER: u8 = 0xff;
+/// Fills the last block of a line.
+const PADDING: &str = "\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n";
 
 /// One row at a time.
 pub(super) struct Cells {
-    parser: csv_core::Reader,
     delimiter: u8,
     has_quotes: bool,
+    has_backslashes: bool,
     keeps_spaces: bool,
-    /// The lines of the row, followed by the cells that had doubled quotes.
+    /// The lines of the row, followed by the content of the cells that have escapes.
     text: String,
     /// Where the lines end.
     row_bytes: usize,
     cells: Vec<Range<usize>>,
-    /// The start of a quoted cell that continues on the next line.
-    open_cell: Option<usize>,
+    /// The indexes of the cells that have escapes.
+    escaped: Vec<usize>,
+    /// A quoted cell that continues on the next line.
+    open_cell: Option<Quoted>,
+    /// The first cell of the row that goes on after its closing quote, as in `"Best" coffee`. Such a cell keeps its quotes.
+    pub(super) misquoted: Option<usize>,
     /// The cells that lost spaces, in all rows.
     pub(super) trimmed: u64,
+}
+
+#[derive(Clone, Copy)]
+struct Quoted {
+    /// The offset of the opening quote.
+    start: usize,
+    has_escapes: bool,
 }
 
 /// Why a row cannot be split.
@@ -35,37 +49,19 @@ pub(super) enum Flaw {
     TooWide,
 }
 
-impl Flaw {
-    pub(super) fn text(self) -> String {
-        const ADVICE: &str = "if quotes are ordinary characters in this file, add `--no-quotes`";
-        match self {
-            Flaw::StrayQuote => {
-                format!("a quote opens a cell here, but no quote closes that cell; {ADVICE}")
-            }
-            Flaw::TooLong => format!(
-                "too large; a record has at most {} MiB, and a quote in this one is still open; {ADVICE}",
-                MAX_RECORD_BYTES >> 20
-            ),
-            Flaw::TooWide => format!("too large; a row has at most {MAX_MEMBERS} cells"),
-        }
-    }
-}
-
 impl Cells {
     pub(super) fn new(delimiter: Option<u8>, options: &TableOptions) -> Cells {
-        let delimiter = delimiter.unwrap_or(NO_DELIMITER);
         Cells {
-            parser: ReaderBuilder::new()
-                .delimiter(delimiter)
-                .terminator(Terminator::Any(b'\n'))
-                .build(),
-            delimiter,
+            delimiter: delimiter.unwrap_or(NO_DELIMITER),
             has_quotes: !options.has_no_quotes,
+            has_backslashes: options.has_backslash_escapes,
             keeps_spaces: options.keeps_spaces,
             text: String::new(),
             row_bytes: 0,
             cells: Vec::new(),
+            escaped: Vec::new(),
             open_cell: None,
+            misquoted: None,
             trimmed: 0,
         }
     }
@@ -75,98 +71,190 @@ impl Cells {
         if !self.continues() {
             self.text.clear();
             self.cells.clear();
-            line = line.trim_start_matches('\u{feff}');
+            self.escaped.clear();
+            self.misquoted = None;
+            while let Some(rest) = line.strip_prefix("\u{feff}") {
+                line = rest;
+            }
+        } else if self.text.len() + line.len() > MAX_RECORD_BYTES {
+            return Err(Flaw::TooLong);
+        } else {
+            self.text.push('\n');
         }
         let start = self.text.len();
-        if start > 0 && start + line.len() > MAX_RECORD_BYTES {
-            return Err(Flaw::TooLong);
-        }
-        self.text.reserve(line.len() + 1);
+        self.text.reserve(line.len() + PADDING.len());
         self.text.push_str(line);
-        self.text.push('\n');
-        if self.continues() || self.has_quotes && memchr::memchr(b'"', line.as_bytes()).is_some() {
-            self.split_quoted(start)?;
-        } else {
-            self.split_plain()?;
+        self.row_bytes = self.text.len();
+        if start == 0 && self.split_plain() {
+            return Ok(());
         }
+        self.split_carefully(start)?;
         if !self.continues() {
-            self.row_bytes = self.text.len() - 1;
-            for index in 0..self.cells.len() {
-                self.cells[index] = self.content(self.cells[index].clone())?;
-            }
+            self.resolve_escapes();
         }
         Ok(())
     }
 
-    fn split_plain(&mut self) -> Result<(), Flaw> {
+    /// Returns false, and leaves no cells, if the line is not plain.
+    fn split_plain(&mut self) -> bool {
+        self.text.push_str(PADDING);
+        let (blocks, _) = self.text.as_bytes().as_chunks::<BLOCK_BYTES>();
         let mut start = 0;
-        for (block, bytes) in self.text.as_bytes().chunks(8).enumerate() {
-            let mut found = positions(bytes, self.delimiter);
-            while found != 0 {
-                let at = 8 * block + found.trailing_zeros() as usize / 8;
-                self.cells.push(start..at);
-                start = at + 1;
-                found &= found - 1;
+        // Each mask continues the one before it by a bit. The start of the line counts as a delimiter.
+        let mut after_edge = 1;
+        let mut after_space = 0;
+        for (index, block) in blocks.iter().enumerate() {
+            let block = Block::of(block);
+            let mut delimiters = block.equal_to(self.delimiter);
+            let edges = delimiters | block.equal_to(b'\n');
+            let spaces = block.equal_to(b' ');
+            after_edge |= edges << 1;
+            after_space |= spaces << 1;
+            let unusual = block.equal_to(b'"') | spaces & after_edge | edges & after_space;
+            if unusual != 0 || self.cells.len() + BLOCK_BYTES >= MAX_MEMBERS {
+                self.cells.clear();
+                self.text.truncate(self.row_bytes);
+                return false;
             }
-            if self.cells.len() >= MAX_MEMBERS {
+            after_edge >>= BLOCK_BYTES;
+            after_space >>= BLOCK_BYTES;
+            while delimiters != 0 {
+                let end = index * BLOCK_BYTES + delimiters.trailing_zeros() as usize;
+                self.cells.push(start..end);
+                start = end + 1;
+                delimiters &= delimiters - 1;
+            }
+        }
+        self.cells.push(start..self.row_bytes);
+        true
+    }
+
+    fn split_carefully(&mut self, mut at: usize) -> Result<(), Flaw> {
+        while at <= self.text.len() {
+            if self.cells.len() == MAX_MEMBERS {
                 return Err(Flaw::TooWide);
             }
-        }
-        self.cells.push(start..self.text.len() - 1);
-        Ok(())
-    }
-
-    fn split_quoted(&mut self, mut at: usize) -> Result<(), Flaw> {
-        let bytes = self.text.as_bytes();
-        let mut unused = [0; 256];
-        while at < bytes.len() {
-            let start = *self.open_cell.get_or_insert_with(|| {
-                // A quote also opens a cell after the space that people type behind a comma.
-                let spaces = bytes[at..].iter().take_while(|byte| **byte == b' ').count();
-                if bytes[at + spaces] == b'"' && self.delimiter != b' ' {
-                    at += spaces;
+            if !self.continues() {
+                let start = self.skip_blanks(at);
+                if !self.has_quotes || self.text.as_bytes().get(start) != Some(&b'"') {
+                    at = self.push_bare(at) + 1;
+                    continue;
                 }
-                at
-            });
-            let (result, read, _) = self.parser.read_field(&bytes[at..], &mut unused);
-            at += read;
-            if let ReadFieldResult::Field { .. } = result {
-                if self.cells.len() == MAX_MEMBERS {
-                    return Err(Flaw::TooWide);
-                }
-                self.cells.push(start..at - 1);
-                self.open_cell = None;
+                self.open_cell = Some(Quoted {
+                    start,
+                    has_escapes: false,
+                });
+                at = start + 1;
             }
+            let Some((cell, quote)) = self.close_quote(at) else {
+                break;
+            };
+            at = self.push_quoted(cell, quote)? + 1;
         }
         Ok(())
     }
 
-    /// A cell without its quotes, or without the spaces around it.
-    fn content(&mut self, cell: Range<usize>) -> Result<Range<usize>, Flaw> {
-        let bytes = &self.text.as_bytes()[cell.clone()];
-        if !matches!(bytes, [b'"' | b' ', ..] | [.., b' ']) {
-            return Ok(cell);
+    fn skip_blanks(&self, at: usize) -> usize {
+        let is_blank = |byte: &&u8| matches!(**byte, b' ' | b'\t') && **byte != self.delimiter;
+        let blanks = self.text.as_bytes()[at..].iter().take_while(is_blank);
+        at + blanks.count()
+    }
+
+    fn next_delimiter(&self, at: usize) -> usize {
+        match &self.text.as_bytes()[at..] {
+            [first, ..] if *first == self.delimiter => at,
+            rest => at + memchr(self.delimiter, rest).unwrap_or(rest.len()),
         }
-        let written = self.text[cell.clone()].trim_end_matches(' ');
-        let Some(opened) = written.strip_prefix('"').filter(|_| self.has_quotes) else {
-            if self.keeps_spaces || !matches!(bytes, [b' ', ..] | [.., b' ']) {
-                return Ok(cell);
-            }
+    }
+
+    /// Returns the end of the cell.
+    fn push_bare(&mut self, start: usize) -> usize {
+        let end = self.next_delimiter(start);
+        let mut cell = start..end;
+        if !self.keeps_spaces && matches!(self.text.as_bytes()[start..end], [b' ', ..] | [.., b' '])
+        {
             self.trimmed += 1;
-            let end = cell.start + written.len();
-            return Ok(end - written.trim_start_matches(' ').len()..end);
-        };
-        let inner = opened.strip_suffix('"');
-        match inner {
-            Some(inner) if !inner.contains('"') => Ok(cell.start + 1..cell.start + 1 + inner.len()),
-            Some(inner) if inner.split("\"\"").all(|part| !part.contains('"')) => {
-                let content = inner.replace("\"\"", "\"");
-                self.text += &content;
-                Ok(self.text.len() - content.len()..self.text.len())
+            let written = self.text[start..end].trim_end_matches(' ');
+            cell.end = start + written.len();
+            cell.start = cell.end - written.trim_start_matches(' ').len();
+        }
+        self.cells.push(cell);
+        end
+    }
+
+    /// Takes the open cell, if it ends in this line. Also gives the offset of its closing quote.
+    fn close_quote(&mut self, mut at: usize) -> Option<(Quoted, usize)> {
+        let bytes = self.text.as_bytes();
+        let escape = if self.has_backslashes { b'\\' } else { b'"' };
+        loop {
+            at += memchr2(b'"', escape, &bytes[at..])?;
+            match bytes[at..] {
+                [_, b'"', ..] | [b'\\', b'\\', ..] => {
+                    self.open_cell.as_mut()?.has_escapes = true;
+                    at += 2;
+                }
+                [b'"', ..] => return Some((self.open_cell.take()?, at)),
+                _ => at += 1,
             }
-            _ if written.contains('\n') => Err(Flaw::StrayQuote),
-            // These quotes belong to the text, as in `"Best" coffee`.
-            _ => Ok(cell),
+        }
+    }
+
+    /// Returns the end of the cell.
+    fn push_quoted(&mut self, cell: Quoted, quote: usize) -> Result<usize, Flaw> {
+        let after = self.skip_blanks(quote + 1);
+        let end = self.next_delimiter(after);
+        if end > after {
+            if self.text[cell.start..end].contains('\n') {
+                return Err(Flaw::StrayQuote);
+            }
+            self.misquoted.get_or_insert(self.cells.len());
+            self.cells.push(cell.start..end);
+            return Ok(end);
+        }
+        if cell.has_escapes {
+            self.escaped.push(self.cells.len());
+        }
+        self.cells.push(cell.start + 1..quote);
+        Ok(end)
+    }
+
+    fn resolve_escapes(&mut self) {
+        let escape = if self.has_backslashes { b'\\' } else { b'"' };
+        for index in &self.escaped {
+            let Range { mut start, end } = self.cells[*index];
+            let content = self.text.len();
+            while let Some(found) = memchr2(b'"', escape, &self.text.as_bytes()[start..end]) {
+                let at = start + found;
+                let is_escape = matches!(self.text.as_bytes()[at..end], [_, b'"' | b'\\', ..]);
+                self.text.extend_from_within(start..at);
+                start = at + usize::from(is_escape);
+                self.text.extend_from_within(start..=start);
+                start += 1;
+            }
+            self.text.extend_from_within(start..end);
+            self.cells[*index] = content..self.text.len();
+        }
+    }
+
+    pub(super) fn explain(&self, flaw: Flaw) -> String {
+        let advice = self.advice_on_quotes();
+        match flaw {
+            Flaw::StrayQuote => {
+                format!("a quote opens a cell here, but no quote closes that cell; {advice}")
+            }
+            Flaw::TooLong => format!(
+                "too large; a record has at most {} MiB, and a quote in this one is still open; {advice}",
+                MAX_RECORD_BYTES >> 20
+            ),
+            Flaw::TooWide => format!("too large; a row has at most {MAX_MEMBERS} cells"),
+        }
+    }
+
+    pub(super) fn advice_on_quotes(&self) -> &'static str {
+        if !self.has_backslashes && self.row().contains("\\\"") {
+            "if `\\\"` stands for a quote in this file, add `--backslash-escapes`"
+        } else {
+            "if quotes are ordinary characters in this file, add `--no-quotes`"
         }
     }
 
@@ -178,6 +266,22 @@ impl Cells {
         self.cells.iter().map(|cell| &self.text[cell.clone()])
     }
 
+    /// A cell that a short row lacks is empty.
+    #[inline]
+    pub(super) fn get(&self, index: usize) -> &str {
+        self.cells
+            .get(index)
+            .map_or("", |cell| &self.text[cell.clone()])
+    }
+
+    /// Whether a cell has this text, in any case.
+    pub(super) fn contains(&self, text: &str) -> bool {
+        self.cells.iter().any(|cell| {
+            cell.end - cell.start == text.len()
+                && self.text.as_bytes()[cell.clone()].eq_ignore_ascii_case(text.as_bytes())
+        })
+    }
+
     /// The row as it is written.
     pub(super) fn row(&self) -> &str {
         &self.text[..self.row_bytes]
@@ -185,6 +289,9 @@ impl Cells {
 
     /// A row such as `""` or `"",,` is not blank: that is how a record with only empty fields is written.
     pub(super) fn is_blank(&self) -> bool {
+        if self.get(0).starts_with(|char: char| !char.is_whitespace()) {
+            return false;
+        }
         let is_record = || {
             self.row()
                 .strip_prefix('"')
@@ -214,18 +321,9 @@ impl Cells {
     }
 
     /// The number of cells up to the last one that is not empty.
+    #[inline]
     pub(super) fn used(&self) -> usize {
-        self.iter()
-            .rposition(|cell| !cell.is_empty())
-            .map_or(0, |last| last + 1)
+        let last = self.cells.iter().rposition(|cell| !cell.is_empty());
+        last.map_or(0, |last| last + 1)
     }
-}
-
-/// A word that has the top bit set in each of up to eight bytes that equals `wanted`. Cells are too short for a call to `memchr` to pay.
-fn positions(bytes: &[u8], wanted: u8) -> u64 {
-    const LOW_BITS: u64 = u64::from_le_bytes([0x7f; 8]);
-    let padded = || std::array::from_fn(|index| bytes.get(index).copied().unwrap_or(!wanted));
-    let word = u64::from_le_bytes(bytes.try_into().unwrap_or_else(|_| padded()));
-    let differences = word ^ u64::from_le_bytes([wanted; 8]);
-    !(((differences & LOW_BITS) + LOW_BITS) | differences | LOW_BITS)
 }

@@ -50,10 +50,10 @@ impl<'t> Raw<'t> {
         matches!(self, Raw::Json("null") | Raw::Cell { text: "", .. })
     }
 
-    /// Whether the point of `1.250` is certainly a decimal mark.
+    /// Whether the point of `1.250` is certainly a decimal mark. In the text of an `int`, it more likely marks thousands.
     pub fn trusts_point(self, is_for_int: bool) -> bool {
         match self {
-            Raw::Json(_) => true,
+            Raw::Json(_) => !(is_for_int && self.is_text()),
             Raw::Cell { between_commas, .. } => between_commas && !is_for_int,
         }
     }

@@ -3,6 +3,7 @@
 //! A reader depends only on its input and its own state, so two instances can run side by side. None waits for a byte after the record
 //! that it returns.
 
+mod block;
 mod cells;
 mod charset;
 mod events;
@@ -11,8 +12,10 @@ mod header;
 #[doc(hidden)]
 pub(crate) mod members;
 pub(crate) mod objects;
+mod quotes;
 pub(crate) mod table;
 mod totals;
+mod width;
 
 pub use header::{Layout, Wanted};
 

@@ -1,4 +1,4 @@
-//! The JSON objects of a file, one at a time: one on each line, each on several lines, or all in an array.
+//! The JSON objects of a file, one at a time: one on each line, several on one, each on several lines, or all in an array.
 //!
 //! Only the current object is in memory, whatever the layout. Valid JSON is read by its grammar alone. Indentation
 //! matters only after a syntax error, to find where the malformed object ends and the next one starts.
@@ -7,6 +7,7 @@ use crate::bytes::window::{Peek, Window};
 use crate::json::parse::{self, SyntaxError};
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
+use serde::de::IgnoredAny;
 use serde_json::Value as Json;
 use std::io::{self, BufRead};
 
@@ -57,6 +58,8 @@ pub struct Objects {
     line: u64,
     /// The last line that had more than white space, and its indentation.
     indented: (u64, usize),
+    /// The last line on which one object directly follows another, as after `cat`. It can be long, so its end is not looked for again.
+    joined_line: u64,
     /// The text of the last value, if that is wanted. Parsing rounds its numbers to floats.
     pub(crate) text: Option<Vec<u8>>,
 }
@@ -75,6 +78,7 @@ impl Objects {
             state: State::Start,
             line: 0,
             indented: (0, 0),
+            joined_line: 0,
         }
     }
 
@@ -106,7 +110,7 @@ impl Objects {
         input: &mut impl BufRead,
         read: impl FnOnce(&[u8]) -> Option<T>,
     ) -> Result<Option<T>, Problem> {
-        if self.state != State::Bare {
+        if self.state != State::Bare || self.joined_line == self.window.line() {
             return Ok(None);
         }
         self.line = self.window.line();
@@ -227,6 +231,9 @@ impl Objects {
 
     /// A value outside of an array. Most fill exactly one line, which is the fastest to parse.
     fn bare(&mut self, input: &mut impl BufRead) -> Result<Json, Fault> {
+        if self.joined_line == self.line {
+            return self.spread(input);
+        }
         let length = self.window.line_length(input)?;
         match self.parse(length) {
             Ok(json) => {
@@ -234,6 +241,10 @@ impl Objects {
                 Ok(json)
             }
             Err(error) if error.is_incomplete => self.spread(input),
+            Err(_) if has_joined_objects(&self.window.bytes()[..length]) => {
+                self.joined_line = self.line;
+                self.spread(input)
+            }
             Err(_) => self.salvage(input),
         }
     }
@@ -362,6 +373,18 @@ impl Nesting {
     }
 }
 
+/// Whether a line starts with an object, and then with another.
+fn has_joined_objects(line: &[u8]) -> bool {
+    let mut values = serde_json::Deserializer::from_slice(line).into_iter::<IgnoredAny>();
+    if !line.starts_with(b"{") || !matches!(values.next(), Some(Ok(_))) {
+        return false;
+    }
+    let rest = line[values.byte_offset()..].trim_ascii_start();
+    rest.strip_prefix(BYTE_ORDER_MARK)
+        .unwrap_or(rest)
+        .starts_with(b"{")
+}
+
 fn is_space(byte: u8) -> bool {
     byte.is_ascii_whitespace()
 }
@@ -433,6 +456,10 @@ mod tests {
                 "[{'n':1}]\n\u{feff}[{'n':2}]\n\u{feff}{'n':3}",
                 "1=1 2=2 3=3",
             ),
+            (
+                "{'n':1}{'n':2} \u{feff}{'n':3}{\n'n':4}{'n':5}\n{'n':6}{'n'\n{'n':7}",
+                "1=1 1=2 1=3 1=4 2=5 3=6 3! 4=7",
+            ),
             ("[ ]\n", ""),
         ] {
             assert_read(&quoted(text), expected);
@@ -451,7 +478,7 @@ mod tests {
             "{'n':[",
             "{'n':[1,",
             "{'n':1},",
-            "{'n':1} {'n':1}",
+            "{'n':1} 'n':1}",
             "}",
         ] {
             let text = format!("{line}\n{{'n':2}}\n{line}\n{line}\n\n{{'n':6}}\n{line}");

@@ -4,7 +4,9 @@ use super::cells::{Cells, Flaw};
 use super::charset::Charset;
 use super::footer::Footer;
 use super::header::{self, Layout, Wanted};
+use super::quotes::{Quotes, Separator};
 use super::totals::Totals;
+use super::width::Width;
 use super::{Checks, Found, Member, Options, Raw, counted};
 use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
@@ -30,11 +32,8 @@ pub(super) struct Table {
     names: Vec<String>,
     /// The header as it is written. Joined files repeat it.
     pub(super) header: Option<String>,
-    /// The columns up to the last one that has a name.
-    named_width: usize,
-    /// The cells of each row. The first row decides whether rows end with a delimiter.
-    width: Option<usize>,
-    has_short_rows: bool,
+    width: Width,
+    quotes: Quotes,
     footer: Option<Footer>,
     /// The line on which the last row starts.
     pub(super) line: u64,
@@ -99,9 +98,8 @@ impl Table {
             layout,
             names: Vec::new(),
             header: None,
-            named_width: 0,
-            width: None,
-            has_short_rows: options.table.has_short_rows,
+            width: Width::new(options.table.has_short_rows),
+            quotes: Quotes::default(),
             footer: None,
             line: 0,
             totals: Totals::default(),
@@ -123,7 +121,8 @@ impl Table {
                     name => name.to_owned(),
                 });
             table.names = names.collect();
-            table.named_width = table.cells.used();
+            table.width.columns = table.names.len();
+            table.width.named = table.cells.used();
             table.header = Some(table.cells.row().to_owned());
             table.cells.trimmed = 0;
             if checks == Checks::Unseen
@@ -147,7 +146,14 @@ impl Table {
         if !self.next_row(input).map_err(Problem::Broken)? {
             return Ok(None);
         }
-        self.check_width()?;
+        if self.names.is_empty() {
+            self.names = (0..self.cells.iter().len()).map(numbered).collect();
+            self.width.columns = self.names.len();
+        }
+        if let Err(expected) = self.width.check(&self.cells, self.line) {
+            return Err(self.wrong_width(expected));
+        }
+        self.check_quotes();
         if let Some(footer) = &mut self.footer {
             footer.note_row(&self.cells);
         }
@@ -213,31 +219,22 @@ impl Table {
             .doubt_at_end(&self.name)
             .into_iter()
             .chain(footer)
+            .chain(self.quotes.doubts())
+            .chain(self.width.doubt(&self.name))
             .collect()
     }
 
-    fn check_width(&mut self) -> Result<(), Problem> {
+    #[cold]
+    fn wrong_width(&mut self, expected: usize) -> Problem {
         let found = self.cells.iter().len();
-        if self.names.is_empty() {
-            self.names = (0..found).map(numbered).collect();
-        }
-        let fits = self
-            .width
-            .map_or(found >= self.named_width, |width| found == width);
-        if (fits || self.has_short_rows) && self.cells.used() <= self.names.len() {
-            self.width = Some(found);
-            return Ok(());
-        }
-        let expected = self
-            .width
-            .filter(|width| *width != found)
-            .unwrap_or(self.names.len());
         let mut advice = String::from(if found > expected {
             "a cell that contains the delimiter needs quotes"
         } else {
             "if the table ends here, add `--footer TEXT` with the start of this line; if the missing cells are empty, add `--short-rows`"
         });
-        if self.width.is_none() {
+        if self.cells.misquoted.is_some() {
+            advice = self.cells.advice_on_quotes().to_owned();
+        } else if self.width.first.is_none() {
             advice += &format!(
                 "; if line {} is not the header, use `--skip-lines COUNT`",
                 self.layout.skipped_lines + 1
@@ -259,7 +256,31 @@ impl Table {
             text: row.into(),
             reason,
         });
-        Err(Problem::Malformed(text))
+        Problem::Malformed(text)
+    }
+
+    #[inline]
+    fn check_quotes(&mut self) {
+        if let Some(index) = self.cells.misquoted {
+            self.quotes
+                .note_misquoted(&self.cells, index, &self.name, self.line);
+        }
+        if self.window.line() == self.line + 1 {
+            return;
+        }
+        self.joined_rows += 1;
+        if let Some(delimiter) = self.layout.delimiter.map(char::from) {
+            let mut names = self
+                .header
+                .iter()
+                .flat_map(|header| header.split(delimiter).skip(1));
+            let separator = Separator {
+                delimiter,
+                has_space: names.any(|name| name.starts_with(' ')),
+            };
+            self.quotes
+                .note_lines(&self.cells, separator, &self.name, self.line);
+        }
     }
 
     /// Reads the next row that holds data. Returns false at the end.
@@ -281,7 +302,7 @@ impl Table {
                 .map_err(|error| Unusable::read(&place, &error))?;
             if self.window.bytes().is_empty() {
                 return if self.cells.continues() {
-                    Err(Unusable::file(place, Flaw::StrayQuote.text()))
+                    Err(Unusable::file(place, self.cells.explain(Flaw::StrayQuote)))
                 } else {
                     Ok(false)
                 };
@@ -300,7 +321,7 @@ impl Table {
             }
             self.cells
                 .push_line(&line)
-                .map_err(|flaw| Unusable::file(&place, flaw.text()))?;
+                .map_err(|flaw| Unusable::file(&place, self.cells.explain(flaw)))?;
             self.window.skip_line(length);
             if self.cells.continues() {
                 continue;
@@ -325,7 +346,6 @@ impl Table {
                 self.repeated_headers += 1;
             } else {
                 self.line = start;
-                self.joined_rows += u64::from(self.window.line() > start + 1);
                 return Ok(true);
             }
             skipped_bytes += length + 1;
@@ -334,18 +354,14 @@ impl Table {
 
     /// Whether the row is a header again, in any case and order.
     fn has_only_names(&self) -> bool {
-        let mut named = self.names[..self.named_width]
+        let mut named = self.names[..self.width.named]
             .iter()
             .filter(|name| !name.starts_with(NUMBERED));
-        let is_in_row = |name: &String| {
-            self.cells
-                .iter()
-                .any(|cell| name.eq_ignore_ascii_case(cell))
-        };
+        let is_in_row = |name: &String| self.cells.contains(name);
         let is_same = self.header.as_deref() == Some(self.cells.row());
-        self.named_width > 1
+        self.width.named > 1
             && (is_same
-                || self.named_width <= MAX_COMPARED_NAMES
+                || self.width.named <= MAX_COMPARED_NAMES
                     && named.clone().all(is_in_row)
                     && named.nth(1).is_some())
     }

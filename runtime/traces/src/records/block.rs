@@ -1,0 +1,44 @@
+//! Looks at 16 bytes at once. Cells and keys are too short for a call to `memchr` for each to pay.
+
+use wide::u8x16;
+
+pub(super) const BLOCK_BYTES: usize = 16;
+
+/// Each search gives a mask, whose lowest bit stands for the first byte.
+#[derive(Clone, Copy)]
+pub(super) struct Block(u8x16);
+
+impl Block {
+    /// The start of `bytes`. If they are too few, line breaks follow them.
+    #[inline]
+    pub(super) fn of(bytes: &[u8]) -> Block {
+        match bytes.first_chunk() {
+            Some(block) => Block(u8x16::new(*block)),
+            None => Block::padded(bytes),
+        }
+    }
+
+    #[cold]
+    fn padded(bytes: &[u8]) -> Block {
+        let mut block = [b'\n'; BLOCK_BYTES];
+        block[..bytes.len()].copy_from_slice(bytes);
+        Block(u8x16::new(block))
+    }
+
+    #[inline]
+    pub(super) fn equal_to(self, byte: u8) -> u32 {
+        self.0
+            .cmp_eq(u8x16::splat(byte))
+            .move_mask()
+            .cast_unsigned()
+    }
+
+    #[inline]
+    pub(super) fn at_most(self, byte: u8) -> u32 {
+        self.0
+            .min(u8x16::splat(byte))
+            .cmp_eq(self.0)
+            .move_mask()
+            .cast_unsigned()
+    }
+}
