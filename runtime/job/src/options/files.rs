@@ -7,7 +7,8 @@ use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, find_m
 use pasc_traces::near::did_you_mean;
 use pasc_traces::spelling::numbers::Mark;
 use pasc_traces::spelling::times::{self, DateOrder};
-use pasc_traces::spelling::{Setting, names};
+use pasc_traces::spelling::zones::{ClockChange, Zone};
+use pasc_traces::spelling::{Setting, formats, names};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Type, TypeId};
@@ -33,6 +34,10 @@ pub const DELIMITERS: [(&str, u8); 6] = [
     ("bar", b'|'),
     ("space", b' '),
     ("\\t", b'\t'),
+];
+const CLOCK_CHANGES: [(&str, ClockChange); 2] = [
+    ("earlier", ClockChange::Earlier),
+    ("later", ClockChange::Later),
 ];
 const SECOND_NANOS: i64 = 1_000_000_000;
 const UNITS: [(&str, i64); 7] = [
@@ -74,7 +79,7 @@ pub struct FileArgs {
     sender_field: Option<String>,
     /// Take the message's fields from this object inside each record
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
-    body_field: Option<String>,
+    pub body_field: Option<String>,
     /// Read the records from this array inside a JSON object, such as `data.items`
     #[arg(long, value_name = "PATH", help_heading = FILES)]
     pub records: Option<String>,
@@ -113,13 +118,19 @@ pub struct FileArgs {
     pub date_order: Vec<String>,
     /// Also read times in this `strftime` format, such as `%Y%m%d`
     #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
-    date_format: Vec<String>,
+    pub date_format: Vec<String>,
     /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
     #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES)]
     time_unit: Vec<String>,
-    /// Zone of times that name none, such as `+01:00` [default: UTC]
+    /// Zone of times that name none, such as `Europe/Berlin` [default: UTC]
+    #[arg(long, value_name = "[FIELD=]NAME", help_heading = FILES)]
+    pub zone: Vec<String>,
+    /// Which time is meant where that zone's clocks skip or repeat one: `earlier` or `later`
+    #[arg(long, value_name = "[FIELD=]CHOICE", help_heading = FILES)]
+    clock_change: Vec<String>,
+    /// Instead of `--zone`: a fixed offset, such as `+01:00`
     #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES)]
-    utc_offset: Vec<String>,
+    pub utc_offset: Vec<String>,
     /// Read this text as a missing value, such as `NA`
     #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
     pub null: Vec<String>,
@@ -146,7 +157,7 @@ impl FileArgs {
         self.message.is_some() || self.type_field.is_some()
     }
 
-    fn value_options(&self) -> [ValueOption<'_>; 7] {
+    fn value_options(&self) -> [ValueOption<'_>; 9] {
         [
             ("--decimal-mark", &self.decimal_mark, |text| {
                 one_of(&MARKS, text).map(Setting::DecimalMark)
@@ -158,7 +169,7 @@ impl FileArgs {
                 one_of(&ORDERS, text).map(Setting::DateOrder)
             }),
             ("--date-format", &self.date_format, |text| {
-                let format = times::is_format(text).then(|| Setting::DateFormat(text.to_owned()));
+                let format = formats::is_valid(text).then(|| Setting::DateFormat(text.to_owned()));
                 format.ok_or_else(|| {
                     "a format such as `%Y-%m-%d %H:%M:%S %z`, without `%Z`".to_owned()
                 })
@@ -166,10 +177,16 @@ impl FileArgs {
             ("--time-unit", &self.time_unit, |text| {
                 one_of(&UNITS, text).map(Setting::UnitNanos)
             }),
+            ("--zone", &self.zone, |text| {
+                Zone::named(text).map(Setting::Zone)
+            }),
+            ("--clock-change", &self.clock_change, |text| {
+                one_of(&CLOCK_CHANGES, text).map(Setting::ClockChange)
+            }),
             ("--utc-offset", &self.utc_offset, |text| {
                 times::offset(text)
                     .map(Setting::UtcOffsetSeconds)
-                    .ok_or_else(|| "an offset such as `+01:00`".to_owned())
+                    .ok_or_else(|| "an offset such as `+01:00` (`--zone` takes a name)".to_owned())
             }),
             ("--null", &self.null, |text| {
                 Ok(Setting::Null(text.to_owned()))
@@ -239,6 +256,13 @@ impl FileArgs {
         let wrong = |option: &str, text: &str, expected: &str| {
             Failed::usage(format!("`{option}`: expected {expected}, found `{text}`"))
         };
+        let field_of = |text: &String| super::by_field(text).0;
+        let has_offset = |field| self.utc_offset.iter().any(|text| field_of(text) == field);
+        if self.zone.iter().map(field_of).any(has_offset) {
+            return Err(Failed::usage(
+                "`--zone` and `--utc-offset` apply to the same times; keep one of them",
+            ));
+        }
         let mut fields = FieldOptions::default();
         for (option, given, read) in self.value_options() {
             for text in given {

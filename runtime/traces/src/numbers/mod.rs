@@ -23,14 +23,13 @@ pub fn on_damage(stop: fn(&str) -> !) {
 #[inline]
 pub(crate) fn confirm(is_right: bool) {
     if !is_right {
-        damaged();
+        damaged("a number was converted wrongly");
     }
 }
 
 #[cold]
-fn damaged() -> ! {
-    let text =
-        "corruption detected: a number was converted wrongly, so a bit has flipped in memory";
+pub(crate) fn damaged(what: &str) -> ! {
+    let text = &format!("corruption detected: {what}, so a bit has flipped in memory");
     match ON_DAMAGE.get() {
         Some(stop) => stop(text),
         None => panic!("{text}"),

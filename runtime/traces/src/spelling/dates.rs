@@ -1,7 +1,7 @@
 //! Values of `Date` in `std.date`. A date is the day that is written, so no zone moves it.
 
 use super::times::{self, DateOrder};
-use super::{Spelling, Unreadable};
+use super::{Spelling, Unreadable, formats};
 use crate::numbers::{self, calendar, confirm, push_int};
 use chrono::{Datelike, NaiveDate, NaiveTime};
 use pasc_vm::types::{Type, TypeTable};
@@ -56,24 +56,21 @@ pub(crate) fn read(
     text: &str,
     spelling: &Spelling,
 ) -> Result<(Date, Option<DateOrder>), Unreadable> {
-    let format = spelling.date_format.as_deref();
-    if let Some(date) = format.and_then(|format| times::day_of(&mut times::parsed(text, format)?)) {
+    if let Some(format) = &spelling.date_format
+        && let Some(date) = formats::read(text, format)?.and_then(|parts| parts.date)
+    {
         return Ok((fields(date)?, None));
     }
     let written = times::written(text).ok_or(Unreadable::NotDate)?;
-    // A guess could contradict the format.
-    if format.is_some() && spelling.date_order.is_none() && !written.shows_order() {
-        return Err(Unreadable::NotDate);
-    }
-    let (date, order) = written.day(spelling.date_order).map_err(|why| match why {
+    let parts = written.parts(spelling).map_err(|why| match why {
         Unreadable::NotTime => Unreadable::NotDate,
         other => other,
     })?;
     // Spreadsheets and databases add midnight to their dates.
-    if written.clock.is_some_and(|clock| clock != NaiveTime::MIN) {
+    if parts.clock.is_some_and(|clock| clock != NaiveTime::MIN) {
         return Err(Unreadable::TimeInDate);
     }
-    Ok((fields(date)?, order))
+    Ok((fields(parts.date.ok_or(Unreadable::NotDate)?)?, parts.order))
 }
 
 fn fields(date: NaiveDate) -> Result<Date, Unreadable> {

@@ -3,12 +3,16 @@
 //! A text with one meaning is read. A text with two is refused, and the error names the option that decides.
 
 pub(crate) mod dates;
+pub mod formats;
 pub mod names;
 pub mod numbers;
 pub mod times;
+mod zone_data;
+pub mod zones;
 
 use numbers::Mark;
 use times::DateOrder;
+use zones::{ClockChange, Zone};
 
 /// What the options say about the values of one field.
 #[derive(Clone, Default, Debug)]
@@ -21,8 +25,11 @@ pub struct Spelling {
     pub date_format: Option<String>,
     /// The unit of a bare number that stands for a time.
     pub unit_nanos: Option<i64>,
-    /// The zone of a time that names none. Without it, such a time of day is refused.
+    /// The offset of a time that names none. Without it, such a time of day is refused.
     pub utc_offset_seconds: Option<i32>,
+    /// Takes the place of that offset.
+    pub zone: Option<Zone>,
+    pub clock_change: Option<ClockChange>,
     /// Texts that stand for a missing value.
     pub nulls: Vec<String>,
 }
@@ -36,6 +43,8 @@ pub enum Setting {
     DateFormat(String),
     UnitNanos(i64),
     UtcOffsetSeconds(i32),
+    Zone(Zone),
+    ClockChange(ClockChange),
     Null(String),
 }
 
@@ -60,7 +69,12 @@ impl Spelling {
                 Setting::DateOrder(order) => spelling.date_order = Some(order),
                 Setting::DateFormat(format) => spelling.date_format = Some(format),
                 Setting::UnitNanos(unit) => spelling.unit_nanos = Some(unit),
-                Setting::UtcOffsetSeconds(offset) => spelling.utc_offset_seconds = Some(offset),
+                Setting::UtcOffsetSeconds(offset) => {
+                    spelling.utc_offset_seconds = Some(offset);
+                    spelling.zone = None;
+                }
+                Setting::Zone(zone) => spelling.zone = Some(zone),
+                Setting::ClockChange(choice) => spelling.clock_change = Some(choice),
                 Setting::Null(text) => spelling.nulls.push(text),
             }
         }
@@ -89,6 +103,11 @@ pub enum Unreadable {
     NoUnit,
     NoZone,
     NamedZone,
+    /// The text has the shape of `--date-format`, but does not follow it.
+    OtherFormat,
+    TimeRange,
+    SkippedTime,
+    RepeatedTime,
 }
 
 impl Unreadable {
@@ -118,6 +137,12 @@ impl Unreadable {
             }
             Unreadable::NamedZone => {
                 "has the name of a zone instead of an offset, and such names are ambiguous"
+            }
+            Unreadable::OtherFormat => "does not fit the given date format",
+            Unreadable::TimeRange => "is a range of times",
+            Unreadable::SkippedTime => "does not exist in the given zone, whose clocks skip it",
+            Unreadable::RepeatedTime => {
+                "is ambiguous: the clocks of the given zone go back, and show it twice"
             }
             Unreadable::NoUnit => "has no unit, so it cannot be read as a time or duration",
             Unreadable::NoZone => "has no zone; add `Z` for UTC, or an offset such as `+02:00`",
@@ -154,6 +179,13 @@ impl Unreadable {
             }
             Unreadable::NamedZone => {
                 "give the format with that name, and its offset, as in `--date-format '%F %T EST' --utc-offset -05:00`"
+            }
+            Unreadable::OtherFormat => {
+                "check `--date-format`; `--date-format FIELD=FORMAT` sets the format for one field"
+            }
+            Unreadable::TimeRange => "declare the field as `text`",
+            Unreadable::SkippedTime | Unreadable::RepeatedTime => {
+                "choose with `--clock-change earlier` or `--clock-change later`"
             }
             Unreadable::NoZone => return None,
         })

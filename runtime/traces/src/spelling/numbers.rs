@@ -215,7 +215,7 @@ fn split_sign<'t>(text: &'t str, symbol: Option<&str>) -> (bool, &'t str) {
         .or_else(|| text.strip_suffix('-'))
         .or_else(|| text.strip_prefix('(')?.strip_suffix(')'));
     let size = negated.or(text.strip_prefix('+')).unwrap_or(text);
-    (negated.is_some(), without_symbol(size))
+    (negated.is_some(), without_symbol(size.trim()))
 }
 
 /// Whether the groups are thousands, or those of India, as in `12,34,567`.
@@ -283,6 +283,7 @@ mod tests {
             ("1234,567", "1234.567"),
             ("(12.50)", "-12.5"),
             ("12.50-", "-12.5"),
+            ("- 220.00", "-220"),
             ("−.5", "-0.5"),
             ("+1.25E+3", "1250"),
             ("125e-18", "0.000000000000000125"),

@@ -3,11 +3,10 @@
 //! This file only splits a text into its parts, and decides whether their order is clear. chrono knows the calendar.
 
 use super::numbers::{split_digits, write_decimal};
-use super::{Spelling, Unreadable};
+use super::{Spelling, Unreadable, formats};
 use crate::numbers::{calendar, confirm, push_int};
 pub use crate::time::span;
-use chrono::format::{self, Parsed, StrftimeItems};
-use chrono::{DateTime, Datelike, Month, NaiveDate, NaiveTime, SecondsFormat, Weekday};
+use chrono::{DateTime, Datelike, Month, NaiveDate, NaiveTime, SecondsFormat, Timelike, Weekday};
 
 const SECOND: i64 = 1_000_000;
 /// Unless an option decides, a longer duration is written as a time.
@@ -29,15 +28,31 @@ pub struct Time {
     pub micros: i64,
     /// The order of day and month, if only their sizes have shown it.
     pub order: Option<DateOrder>,
+    /// Whether it was written without a time of day.
+    pub is_plain_date: bool,
+    /// Whether a setting's zone has moved such a date to the day before in UTC.
+    pub is_moved: bool,
+}
+
+/// What a text says about a time.
+pub(super) struct Parts {
+    /// `None` for a length of time, such as `08:30`.
+    pub(super) date: Option<NaiveDate>,
+    pub(super) clock: Option<NaiveTime>,
+    pub(super) offset_seconds: Option<i32>,
+    /// As in [`Time`].
+    pub(super) order: Option<DateOrder>,
 }
 
 /// The parts of a time, as they are written.
 #[derive(Default)]
 pub(super) struct Written<'t> {
     date: [&'t str; 3],
-    has_dots: bool,
-    pub(super) clock: Option<NaiveTime>,
+    /// What stands between the first two parts of the date.
+    separator: &'t str,
+    clock: Option<NaiveTime>,
     offset_seconds: Option<i32>,
+    may_be_range: bool,
 }
 
 pub(super) fn written(text: &str) -> Option<Written<'_>> {
@@ -46,28 +61,25 @@ pub(super) fn written(text: &str) -> Option<Written<'_>> {
 
 /// Reads a date, with or without a time of day.
 pub fn time(text: &str, spelling: &Spelling) -> Result<Time, Unreadable> {
-    let format = spelling.date_format.as_deref();
-    if let Some(micros) = format.and_then(|format| formatted(text, format, spelling)) {
-        return Ok(Time {
-            micros,
-            order: None,
-        });
+    if let Some(format) = &spelling.date_format
+        && let Some(parts) = formats::read(text, format)?
+    {
+        return parts.time(spelling);
     }
-    let written = Scanner(text).written().ok_or_else(|| {
+    let written = written(text).ok_or_else(|| {
         let without_name = text.rsplit_once(' ').filter(|(_, last)| {
             last.len() > 2 && last.bytes().all(|byte| byte.is_ascii_uppercase())
         });
         without_name
-            .and_then(|(rest, _)| Scanner(rest).written()?.clock)
+            .and_then(|(rest, _)| written(rest)?.clock)
             .map_or(Unreadable::NotTime, |_| Unreadable::NamedZone)
     })?;
-    let (date, order) = written.day(spelling.date_order)?;
-    let offset = match written.offset_seconds.or(spelling.utc_offset_seconds) {
-        None if written.clock.is_some() => return Err(Unreadable::NoZone),
-        offset => offset.unwrap_or(0),
-    };
-    let micros = instant(date, written.clock.unwrap_or_default(), offset);
-    Ok(Time { micros, order })
+    written.parts(spelling)?.time(spelling)
+}
+
+/// Whether the end of a time such as `2030-01-31 08:00-09:00` could be the end of a range instead of an offset.
+pub fn may_be_range(text: &str) -> bool {
+    written(text).is_some_and(|written| written.may_be_range)
 }
 
 /// Reads an offset from UTC such as `+01:00`, in seconds.
@@ -76,12 +88,7 @@ pub fn offset(text: &str) -> Option<i32> {
     scanner.zone().filter(|_| scanner.0.is_empty())
 }
 
-/// Whether `strftime` knows all parts of a format. `%Z` is refused, because chrono would skip the zone.
-pub fn is_format(format: &str) -> bool {
-    format.contains('%') && !format.contains("%Z") && StrftimeItems::new(format).parse().is_ok()
-}
-
-fn checked_date(year: i32, month: u32, day: u32) -> Option<NaiveDate> {
+pub(super) fn checked_date(year: i32, month: u32, day: u32) -> Option<NaiveDate> {
     let date = NaiveDate::from_ymd_opt(year, month, day);
     confirm(
         date.map(|date| date.to_epoch_days().into())
@@ -90,72 +97,52 @@ fn checked_date(year: i32, month: u32, day: u32) -> Option<NaiveDate> {
     date
 }
 
-fn instant(date: NaiveDate, clock: NaiveTime, offset_seconds: i32) -> i64 {
-    date.and_time(clock).and_utc().timestamp_micros() - i64::from(offset_seconds) * SECOND
-}
-
-#[inline]
-pub(super) fn parsed(text: &str, format: &str) -> Option<Parsed> {
-    let mut parsed = Parsed::new();
-    format::parse(&mut parsed, text, StrftimeItems::new(format)).ok()?;
-    // `%Y` also takes two digits, but nobody means the year 30.
-    if parsed
-        .year()
-        .is_some_and(|year| year < 100 && !text.contains(&format!("{year:04}")))
-    {
-        return None;
+impl Parts {
+    #[inline]
+    fn time(&self, spelling: &Spelling) -> Result<Time, Unreadable> {
+        let date = self.date.unwrap_or_default();
+        let local = date.and_time(self.clock.unwrap_or_default()).and_utc();
+        let is_plain_date = self.clock.is_none() && self.offset_seconds.is_none();
+        let offset = match (self.offset_seconds, &spelling.zone) {
+            _ if self.date.is_none() => 0,
+            (Some(offset), _) => offset,
+            (None, Some(zone)) if is_plain_date => zone.offset_of_day(local.timestamp())?,
+            (None, Some(zone)) => zone.offset(local.timestamp(), spelling.clock_change)?,
+            (None, None) if is_plain_date => spelling.utc_offset_seconds.unwrap_or(0),
+            (None, None) => spelling.utc_offset_seconds.ok_or(Unreadable::NoZone)?,
+        };
+        Ok(Time {
+            micros: local.timestamp_micros() - i64::from(offset) * SECOND,
+            order: self.order,
+            is_plain_date,
+            is_moved: is_plain_date && offset > 0,
+        })
     }
-    Some(parsed)
-}
-
-fn formatted(text: &str, format: &str, spelling: &Spelling) -> Option<i64> {
-    let mut parsed = parsed(text, format)?;
-    // Each setter leaves a part alone if the text had it.
-    let _ = parsed.set_minute(0);
-    let clock = match parsed.hour_mod_12() {
-        Some(_) => parsed.to_naive_time(),
-        None => parsed.set_hour(0).and_then(|()| parsed.to_naive_time()),
-    };
-    let has_year = parsed
-        .year()
-        .or(parsed.year_mod_100())
-        .or(parsed.isoyear())
-        .is_some();
-    let day = parsed.day().or(parsed.ordinal());
-    if !has_year && parsed.month().or(day).is_none() && parsed.timestamp().is_none() {
-        return Some(instant(NaiveDate::default(), clock.ok()?, 0));
-    }
-    let offset = parsed.offset().or(spelling.utc_offset_seconds)?;
-    Some(instant(day_of(&mut parsed)?, clock.ok()?, offset))
-}
-
-/// A month or a year alone stands for its first day.
-pub(super) fn day_of(parsed: &mut Parsed) -> Option<NaiveDate> {
-    if parsed.day().or(parsed.ordinal()).is_none() && parsed.weekday().is_none() {
-        let _ = (parsed.set_month(1), parsed.set_day(1));
-    }
-    let date = parsed.to_naive_date().ok()?;
-    checked_date(
-        date.year(),
-        parsed.month().unwrap_or(date.month()),
-        parsed.day().unwrap_or(date.day()),
-    )
 }
 
 impl Written<'_> {
-    /// Whether the date starts with its year, or has the name of its month.
-    pub(super) fn shows_order(&self) -> bool {
-        self.date[0].len() == 4
-            || self
-                .date
-                .iter()
-                .any(|part| part.starts_with(char::is_alphabetic))
+    #[inline]
+    pub(super) fn parts(&self, spelling: &Spelling) -> Result<Parts, Unreadable> {
+        let (date, order) = self.day(spelling.date_order)?;
+        if let Some(format) = &spelling.date_format
+            && formats::contradicts(format, self.date, self.separator, date)
+        {
+            return Err(Unreadable::OtherFormat);
+        }
+        // West of Greenwich, offsets are whole or half hours, and at most twelve.
+        let is_offset = |seconds: i32| seconds % 1800 == 0 && seconds >= -12 * 3600;
+        if self.may_be_range && !self.offset_seconds.is_none_or(is_offset) {
+            return Err(Unreadable::TimeRange);
+        }
+        Ok(Parts {
+            date: Some(date),
+            clock: self.clock,
+            offset_seconds: self.offset_seconds,
+            order,
+        })
     }
 
-    pub(super) fn day(
-        &self,
-        given: Option<DateOrder>,
-    ) -> Result<(NaiveDate, Option<DateOrder>), Unreadable> {
+    fn day(&self, given: Option<DateOrder>) -> Result<(NaiveDate, Option<DateOrder>), Unreadable> {
         use DateOrder::{Dmy, Mdy, Ymd};
         let [first, second, third] = self.date;
         let is_name = |part: &str| part.starts_with(char::is_alphabetic);
@@ -164,7 +151,7 @@ impl Written<'_> {
             _ if first.len() == 4 => Ymd,
             _ if is_name(second) && third.len() == 4 => Dmy,
             Some(order) => order,
-            None if self.has_dots && third.len() == 4 => Dmy,
+            None if self.separator.starts_with('.') && third.len() == 4 => Dmy,
             None => {
                 let orders = [Dmy, Mdy, Ymd].into_iter();
                 let mut readings = orders.filter_map(|order| Some((self.in_order(order)?, order)));
@@ -232,7 +219,11 @@ impl<'t> Scanner<'t> {
                 self.spaces();
             }
             written.date = [first, second, self.digits()];
-            written.has_dots = gap.starts_with('.');
+            written.separator = gap;
+            // Several languages end a date with a dot.
+            if gap.starts_with('.') {
+                self.one_of(b".");
+            }
         }
         if !self.0.is_empty() && written.clock.is_none() {
             self.one_of(b"Tt :,_")?;
@@ -243,8 +234,18 @@ impl<'t> Scanner<'t> {
     }
 
     fn clock_and_zone(&mut self, written: &mut Written) -> Option<()> {
-        written.clock = Some(self.clock()?);
+        let start = self.0;
+        let clock = self.clock()?;
+        let has_no_seconds = start.len() - self.0.len() <= "08:00".len();
+        let rest = self.0;
+        written.clock = Some(clock);
         written.offset_seconds = self.attempt(Scanner::zone);
+        written.may_be_range = has_no_seconds
+            && rest.trim_start().starts_with('-')
+            && rest.contains(':')
+            && written.offset_seconds.is_some_and(|seconds| {
+                seconds == 0 || seconds.unsigned_abs() > clock.num_seconds_from_midnight()
+            });
         Some(())
     }
 
@@ -483,6 +484,8 @@ mod tests {
             "20300131T200500Z",
             "2030/1/31 20:05",
             "31.01.2030, 20:05",
+            "31. 01. 2030. 20:05",
+            "2030-01-31 15:05-05:00",
             "1/31/2030 8:05 PM",
             "31/Jan/2030:20:05:00 +0000",
             "January 31, 2030 8:05pm",
@@ -527,12 +530,48 @@ mod tests {
     }
 
     #[test]
+    fn a_value_in_the_shape_of_the_format_must_follow_it() {
+        let read = |text, format: &str| read(text, Some(Setting::DateFormat(format.to_owned())));
+        for (text, format) in [
+            ("01/13/2030", "%d/%m/%Y"),
+            ("01/13/2030 08:00", "%d/%m/%Y"),
+            ("01/13/2030", "%d/%m/%Y %H:%M"),
+            ("1/13/99", "%d/%m/%Y"),
+            ("13.01.2030", "%m.%d.%Y"),
+            ("13/01/99 08:00", "%D"),
+            ("2030-01-13", "%Y-%d-%m"),
+            ("20301340", "%Y%m%d"),
+        ] {
+            assert_eq!(read(text, format), Err(Unreadable::OtherFormat), "{text}");
+        }
+        for text in [
+            "2030-01-13",
+            "13.01.2030",
+            "13/01/2030 00:00",
+            "13 Jan 2030",
+        ] {
+            assert_eq!(read(text, "%d/%m/%Y").unwrap(), "2030-01-13T00:00:00Z");
+        }
+        for (text, format) in [("01.5", "%S.%f"), ("01,500 s", "%S,%f s")] {
+            let read = read(&format!("0:0:{text}"), &format!("%H:%M:{format}"));
+            assert_eq!(read.unwrap(), "1.5s");
+        }
+    }
+
+    #[test]
+    fn a_range_of_times_has_no_offset() {
+        for text in ["2030-01-31 18:00-18:15", "31.01.2030 08:00-08:15"] {
+            assert_eq!(read(text, None), Err(Unreadable::TimeRange), "{text}");
+        }
+    }
+
+    #[test]
     fn other_texts_are_not_times() {
         assert_eq!(
             read("2030-01-31 08:00 CST", None),
             Err(Unreadable::NamedZone)
         );
-        assert!(!is_format("%F %T %Z"));
+        assert!(!formats::is_valid("%F %T %Z"));
         assert!(read("01/02/30", Some(Setting::DateFormat("%d/%m/%Y".to_owned()))).is_err());
         for text in [
             "",
