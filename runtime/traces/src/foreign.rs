@@ -2,7 +2,8 @@
 
 pub use crate::output::messages::{CsvWriter, Looks};
 pub use crate::plan::FieldOptions;
-pub use crate::plan::messages::{find_message, named};
+pub use crate::plan::messages::find_message;
+pub use crate::plan::path::named;
 pub use crate::records::members::{Member, Members, Raw, minified};
 pub use crate::records::{Found, Layout, Records, Wanted};
 pub use crate::stream::Stream;

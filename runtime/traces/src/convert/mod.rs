@@ -13,9 +13,10 @@ use crate::json::read::describe;
 use crate::json::write::{is_decimal, is_named};
 use crate::near::did_you_mean;
 use crate::numbers;
+use crate::plan::target::Target;
 use crate::records::members::Raw;
 use crate::spelling::dates::{self, is_date};
-use crate::spelling::{self, Unreadable, cited, names};
+use crate::spelling::{self, Unreadable, cited};
 use crate::time::{self, Zone};
 use crate::unusable::brief;
 use pasc_vm::program::FieldDefault;
@@ -117,16 +118,22 @@ impl<'p> Context<'p> {
             None if !self.is_required(record, index) => &Value::Option(None),
             None => return refuse(format_args!("the field `{}` is missing", field.name)),
         };
-        self.default_bytes.update(|sum| sum + memory(value));
+        self.count_default(memory(value))?;
+        if self.is_message() {
+            return wire::encode_value(self.types, field.ty, value, out).or_else(refuse);
+        }
+        push_value(value, out);
+        Ok(())
+    }
+
+    #[inline]
+    fn count_default(&self, memory: usize) -> Outcome {
+        self.default_bytes.update(|sum| sum + memory);
         if self.default_bytes.get() > MAX_DEFAULT_BYTES {
             return refuse(format_args!(
                 "too large; defaults add at most {MAX_DEFAULT_BYTES} bytes to a value"
             ));
         }
-        if self.is_message() {
-            return wire::encode_value(self.types, field.ty, value, out).or_else(refuse);
-        }
-        push_value(value, out);
         Ok(())
     }
 
@@ -160,6 +167,11 @@ fn memory(value: &Value) -> usize {
 pub(crate) struct Mismatch(String);
 
 impl Mismatch {
+    #[cold]
+    fn new(why: impl Display) -> Mismatch {
+        Mismatch(format!(": {why}"))
+    }
+
     /// The same, seen from the value that holds this one at `step`.
     #[cold]
     fn within(self, step: impl Display) -> Mismatch {
@@ -177,7 +189,7 @@ pub(crate) type Outcome<T = ()> = Result<T, Mismatch>;
 
 #[cold]
 fn refuse<T>(why: impl Display) -> Outcome<T> {
-    Err(Mismatch(format!(": {why}")))
+    Err(Mismatch::new(why))
 }
 
 /// Reads one value of a type, and appends its bytes.
@@ -346,17 +358,10 @@ impl<'a> Typed<'a> {
     fn variant(&mut self, name: &str) -> Outcome<&'a [TypeId]> {
         let types = self.context.types;
         let variants = types.variants(self.ty);
-        let known = variants.iter().map(|variant| variant.name.as_str());
-        let found = names::find(name, known, |known, name| {
-            self.open.is_some() && names::alike(known, name)
-        })
-        .or_else(|pair| {
-            let [first, second] = pair.map(|tag| &variants[tag].name);
-            refuse(format_args!(
-                "{} matches both `{first}` and `{second}`",
-                cited(name)
-            ))
-        });
+        let found = match self.open {
+            Some(open) => open.rules.variant(types, self.ty, name).or_else(refuse),
+            None => Ok(variants.iter().position(|variant| variant.name == name)),
+        };
         let Some(tag) = found? else {
             let hint = did_you_mean(name, variants.iter().map(|it| it.name.as_str()));
             return refuse(format_args!(
@@ -440,7 +445,8 @@ impl<'de> DeserializeSeed<'de> for Typed<'_> {
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Outcome, D::Error> {
         if let Some(open) = self.open {
             let json = <&RawValue>::deserialize(deserializer)?;
-            return Ok(self.open_element(open, Raw::Json(json.get())));
+            let target = Target::of(self.context.types, self.ty);
+            return Ok(self.open_element(open, &target, &Raw::Json(json.get()).into()));
         }
         let context = self.context;
         match self.content() {

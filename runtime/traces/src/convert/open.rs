@@ -4,20 +4,22 @@
 //! program does not declare is never parsed. Collections go back to the parent module, which hands each element to this one.
 
 use super::{Mismatch, Outcome, Typed, refuse};
-use crate::json::write::is_decimal;
+use crate::json::body::push_bytes;
 use crate::numbers;
 use crate::plan::provenance::Fact;
+use crate::plan::table::{EncodedDefault, Fill};
+use crate::plan::target::{Conversion, Target};
 use crate::plan::{Column, Rules};
-use crate::records::members::{Member, Members, Raw, listed, minified};
-use crate::spelling::dates::is_date;
+use crate::records::fields::{Fields, Parts, Value};
+use crate::records::members::{Member, Raw, listed, minified};
 use crate::spelling::{self, Unreadable, cited};
-use pasc_vm::types::Type;
+use pasc_vm::types::TypeId;
 use serde::Deserializer;
 
 /// The rules of a reader, and the field that is being read.
 #[derive(Clone, Copy)]
 pub(super) struct Open<'a> {
-    rules: &'a Rules,
+    pub(super) rules: &'a Rules,
     column: &'a Column,
 }
 
@@ -27,156 +29,187 @@ impl Typed<'_> {
         if !text.trim_start().starts_with('{') {
             return self.unexpected(text);
         }
-        self.open_record(rules, &Members::parse(text).or_else(refuse)?.0)
+        let mut nodes = rules.table(self.context.types, self.ty).nodes.borrow_mut();
+        let parts = Parts::of_object(text, &mut nodes).or_else(refuse)?;
+        self.open_record(rules, &Fields::Object(parts))
     }
 
-    pub(crate) fn open_record(mut self, rules: &Rules, members: &[Member]) -> Outcome {
-        let types = self.context.types;
-        let table = rules.table(types, self.ty);
-        let values = table.values(members).or_else(|problem| {
-            refuse(rules.advised(problem, Some("choose with `--column FIELD=COLUMN`")))
-        })?;
-        for (index, field) in types.fields(self.ty).iter().enumerate() {
-            let column = &table.columns[index];
-            let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", field.name));
-            let Some(raw) = values[index] else {
-                if let Some(fact) = column.fact
-                    && !column.is_in_file.get()
-                    && self.part(field.ty).fact(rules, fact).map_err(within)?
-                {
-                    continue;
-                }
-                if self.context.is_required(self.ty, index) {
-                    return refuse(missing(rules, &field.name, column, members));
-                }
-                self.context.push_default(self.ty, index, self.out)?;
-                continue;
+    /// Like [`Typed::open_object`], but it does not scan an object again whose `parts` are known.
+    #[inline]
+    pub(crate) fn open_parts(self, rules: &Rules, text: &str, parts: Parts) -> Outcome {
+        if parts.is_empty() || !text.starts_with('{') {
+            return self.open_object(rules, text);
+        }
+        self.open_record(rules, &Fields::Object(parts))
+    }
+
+    pub(crate) fn open_record(mut self, rules: &Rules, fields: &Fields) -> Outcome {
+        let table = rules.table(self.context.types, self.ty);
+        let unclear = |problem| {
+            Mismatch::new(rules.advised(problem, Some("choose with `--column FIELD=COLUMN`")))
+        };
+        let record = table.bind(fields, &rules.clash).map_err(unclear)?;
+        for (index, (column, fill)) in table.columns.iter().zip(&table.fills).enumerate() {
+            let open = Open { rules, column };
+            let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", column.name));
+            let value = match record.value(index) {
+                None => record.nested_value(index).map_err(unclear)?,
+                value => value,
             };
-            let mut part = self.part(field.ty);
-            part.open = Some(Open { rules, column });
-            if part.filled(Open { rules, column }, raw).map_err(within)? {
+            let is_filled = match (&value, column.fact) {
+                (Some(value), _) => self.filled(open, &fill.target, value).map_err(within)?,
+                (None, Some(fact)) if !column.is_in_file.get() => {
+                    self.fact(rules, &fill.target, fact).map_err(within)?
+                }
+                (None, _) => false,
+            };
+            if is_filled {
                 continue;
             }
-            if self.context.is_required(self.ty, index) {
-                return self.part(field.ty).empty(raw).map_err(within);
+            if !self.defaulted(index, fill)? {
+                return match value {
+                    Some(value) => self.part(fill.target.ty).empty(value.raw).map_err(within),
+                    None => refuse(missing(rules, &column.name, column, &fields.members())),
+                };
             }
-            column.defaults.update(|count| count + 1);
-            self.context.push_default(self.ty, index, self.out)?;
+            column
+                .defaults
+                .update(|count| count + u64::from(value.is_some()));
         }
         Ok(())
     }
 
+    /// Appends the value of a field that is left out. Returns false if the field is required.
+    fn defaulted(&mut self, index: usize, fill: &Fill) -> Outcome<bool> {
+        if let Some(default) = fill.default.get() {
+            self.context.count_default(default.memory)?;
+            self.out.extend_from_slice(&default.bytes);
+            return Ok(true);
+        }
+        if self.context.is_required(self.ty, index) {
+            return Ok(false);
+        }
+        let start = self.out.len();
+        let memory_before = self.context.default_bytes.get();
+        self.context.push_default(self.ty, index, self.out)?;
+        fill.default.get_or_init(|| EncodedDefault {
+            bytes: self.out[start..].to_vec(),
+            memory: self.context.default_bytes.get() - memory_before,
+        });
+        Ok(true)
+    }
+
     /// Reads `@line` or the like. Returns false if the reader does not know it.
-    fn fact(self, rules: &Rules, fact: Fact) -> Outcome<bool> {
+    fn fact(&mut self, rules: &Rules, target: &Target, fact: Fact) -> Outcome<bool> {
         let provenance = rules.provenance.borrow();
         let Some(text) = provenance.get(fact) else {
             return Ok(false);
         };
         // Settings such as `--null 99` are about the file's own values.
         let column = &Column::default();
-        self.filled(
-            Open { rules, column },
-            Raw::Cell {
-                text,
-                between_commas: true,
-            },
-        )
+        let raw = Raw::Cell {
+            text,
+            between_commas: true,
+        };
+        self.filled(Open { rules, column }, target, &raw.into())
     }
 
     /// Reads an element of a collection.
-    pub(super) fn open_element(mut self, open: Open, raw: Raw) -> Outcome {
-        if self.part(self.ty).filled(open, raw)? {
+    pub(super) fn open_element(mut self, open: Open, target: &Target, value: &Value) -> Outcome {
+        if self.filled(open, target, value)? {
             return Ok(());
         }
-        self.unexpected(&raw.text().or_else(refuse)?)
+        self.unexpected(&value.raw.text().or_else(refuse)?)
     }
 
     /// Reads a value. Returns false, and appends nothing, if the value is empty and its type cannot express that.
-    fn filled(mut self, open: Open, raw: Raw) -> Outcome<bool> {
-        let types = self.context.types;
+    fn filled(&mut self, open: Open, target: &Target, value: &Value) -> Outcome<bool> {
+        let raw = value.raw;
         let text = raw.text().or_else(refuse)?;
-        let content = match types.get(self.ty) {
-            Some(Type::Option { value }) => Some(*value),
-            _ => None,
-        };
-        let is_text = matches!(
-            types.get(content.unwrap_or(self.ty)),
-            Some(Type::Text | Type::Bytes)
-        );
-        let text = if is_text { &text } else { text.trim() };
+        let is_text = target.is_text();
+        let text = if is_text { &text } else { trimmed(&text) };
         let is_empty = raw.is_null()
             || text.is_empty() && !is_text
             || open.column.spelling.nulls.iter().any(|null| null == text);
-        if is_empty && content.is_some() {
+        if is_empty && target.is_option {
             self.out.push(0);
+            return Ok(true);
         } else if is_empty && (!is_text || matches!(raw, Raw::Json("null"))) {
             return Ok(false);
-        } else if let Some(ty) = self.present() {
-            self.open_value(open, ty, raw, text)?;
         }
+        if target.present != target.ty {
+            self.out.push(1);
+        }
+        let typed = Typed {
+            open: Some(open),
+            ..Typed::new(self.context, target.present, self.out)
+        };
+        typed.open_value(open, target.conversion, value, text)?;
         Ok(true)
     }
 
+    #[inline]
     fn open_value(
         mut self,
-        Open { rules, column }: Open,
-        ty: &Type,
-        raw: Raw,
+        open: Open,
+        conversion: Conversion,
+        value: &Value,
         text: &str,
     ) -> Outcome {
-        let has_parts = text.starts_with(['{', '[']);
-        let number = || column.number(raw, text, ty);
-        let add_up = |int: &i64| rules.add_up(column, *int as f64);
-        let word = match ty {
-            Type::Text if has_parts && !raw.is_text() => return self.string(&minified(text)),
-            Type::Text => return self.string(text),
-            Type::Bytes | Type::Address if raw.is_text() || !has_parts => return self.string(text),
-            Type::Record { .. } if !is_decimal(self.context.types, ty) => {
-                if has_parts || !is_date(self.context.types, ty) {
-                    return self.open_object(rules, text);
-                }
-                let date = column
-                    .date(text)
-                    .or_else(|why| refuse(rules.explain(text, why)))?;
-                return date.into_iter().try_for_each(|part| self.push_word(part));
+        let Open { rules, column } = open;
+        let raw = value.raw;
+        let has_parts = matches!(text.as_bytes(), [b'{' | b'[', ..]);
+        let unreadable = |why| Mismatch::new(rules.explain(text, why));
+        match conversion {
+            Conversion::Text if has_parts && !raw.is_text() => return self.string(&minified(text)),
+            Conversion::Text => push_bytes(text.as_bytes(), self.out),
+            Conversion::Bytes | Conversion::Address if raw.is_text() || !has_parts => {
+                return self.string(text);
+            }
+            Conversion::Record => return self.open_parts(rules, text, value.parts),
+            Conversion::Date if has_parts => return self.open_parts(rules, text, value.parts),
+            Conversion::List { element } if !value.parts.is_empty() && text.starts_with('[') => {
+                return self.open_list(open, element, value.parts);
             }
             _ if has_parts => return self.nested(text),
-            Type::Enum { .. } => return self.string(text),
-            Type::Bool => {
-                let value =
-                    spelling::boolean(text).or_else(|why| refuse(rules.explain(text, why)))?;
+            Conversion::Variant => return self.string(text),
+            Conversion::Bool => {
+                let value = spelling::boolean(text).map_err(unreadable)?;
                 self.out.push(u8::from(value));
-                return Ok(());
             }
-            Type::Int if let Some(int) = numbers::int(text) => {
-                add_up(&int);
-                Ok(int)
+            Conversion::Int => self.push_words([open.int(raw, text).map_err(unreadable)?]),
+            Conversion::Float => self.push_words([open.float(raw, text).map_err(unreadable)?]),
+            Conversion::Decimal => self.push_words(open.decimal(raw, text).map_err(unreadable)?),
+            Conversion::Duration => {
+                let micros = column.micros(raw, text).map_err(unreadable)?;
+                rules.add_up(column, micros as f64);
+                self.push_words([micros]);
             }
-            Type::Int => number().and_then(|number| number.int()).inspect(add_up),
-            Type::Duration => column.micros(raw, text).inspect(add_up),
-            Type::Float => match number() {
-                Ok(number) => number
-                    .float()
-                    .inspect(|float| rules.add_up(column, *float))
-                    .map(f64::to_bits),
-                Err(Unreadable::NotNumber) if let Some(infinite) = numbers::float(text) => {
-                    Ok(infinite.to_bits())
-                }
-                Err(why) => Err(why),
-            }
-            .map(u64::cast_signed),
-            Type::Record { .. } => {
-                number()
-                    .and_then(|number| number.decimal())
-                    .map(|[whole, fraction]| {
-                        rules.add_up(column, whole as f64 + fraction as f64 * 1e-18);
-                        self.out.extend(whole.to_le_bytes());
-                        fraction
-                    })
-            }
+            Conversion::Date => self.push_words(column.date(text).map_err(unreadable)?),
             _ => return self.unexpected(text),
-        };
-        self.push_word(word.or_else(|why| refuse(rules.explain(text, why)))?)
+        }
+        Ok(())
+    }
+
+    #[inline]
+    fn push_words<const COUNT: usize>(&mut self, words: [i64; COUNT]) {
+        self.out
+            .extend_from_slice(words.map(i64::to_le_bytes).as_flattened());
+    }
+
+    fn open_list(mut self, open: Open, element: TypeId, parts: Parts) -> Outcome {
+        let target = Target::of(self.context.types, element);
+        let start = self.open();
+        let mut count = 0;
+        for index in parts.indexes() {
+            let outcome = self
+                .part(element)
+                .open_element(open, &target, &parts.value(index));
+            outcome.map_err(|mismatch| mismatch.within(format_args!("[{count}]")))?;
+            count += 1;
+        }
+        self.close(start, count);
+        Ok(())
     }
 
     /// Reads a JSON array or object, which may have been inside a string or cell.
@@ -209,6 +242,52 @@ impl Typed<'_> {
         refuse(format_args!(
             "expected {ty}, found {found}; to allow that, declare the field as `option<{ty}>`, or give it a default"
         ))
+    }
+}
+
+/// Each of these also adds its number to the sum of the field.
+impl Open<'_> {
+    #[inline]
+    fn int(self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
+        let int = match numbers::int(text) {
+            Some(int) => int,
+            None => self.column.number(raw, text, true)?.int()?,
+        };
+        self.rules.add_up(self.column, int as f64);
+        Ok(int)
+    }
+
+    /// Gives the bits.
+    fn float(self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
+        let bits = match self.column.number(raw, text, false) {
+            Ok(number) => {
+                let float = number.float()?;
+                self.rules.add_up(self.column, float);
+                float.to_bits()
+            }
+            Err(Unreadable::NotNumber) if let Some(infinite) = numbers::float(text) => {
+                infinite.to_bits()
+            }
+            Err(why) => return Err(why),
+        };
+        Ok(bits.cast_signed())
+    }
+
+    fn decimal(self, raw: Raw, text: &str) -> Result<[i64; 2], Unreadable> {
+        let [whole, fraction] = self.column.number(raw, text, false)?.decimal()?;
+        self.rules
+            .add_up(self.column, whole as f64 + fraction as f64 * 1e-18);
+        Ok([whole, fraction])
+    }
+}
+
+/// Like `str::trim`, but quick if there is nothing to trim.
+#[inline]
+fn trimmed(text: &str) -> &str {
+    match text.as_bytes() {
+        [first, .., last] if first.is_ascii_graphic() && last.is_ascii_graphic() => text,
+        [only] if only.is_ascii_graphic() => text,
+        _ => text.trim(),
     }
 }
 

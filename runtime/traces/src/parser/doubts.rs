@@ -49,7 +49,7 @@ impl Parser<'_> {
         let envelope = Vec::from_iter(self.files.options.envelope());
         for (whose, rules) in self.processes.iter().zip(&self.rules) {
             self.doubts
-                .extend(rules.missing_fields(&whose.program.types, name, &envelope));
+                .extend(rules.doubts_at_end(&whose.program.types, name, &envelope));
         }
         if let Some(digest) = self.present.tally.borrow().digest() {
             let records = self.records - self.present.records_before;

@@ -35,9 +35,9 @@ impl Parser<'_> {
         let rules = &self.rules[0];
         rules.summed_terms.set(0);
         self.is_malformed = false;
-        let read = records.read(|found| {
+        let read = records.scan(|found| {
             self.number = found.line;
-            self.messages.input(rules, &found).map_err(|reason| {
+            self.messages.input(rules, found).map_err(|reason| {
                 Box::new(Malformed {
                     line: found.line,
                     text: found.text.to_vec(),

@@ -3,47 +3,10 @@
 //! A table has all its columns in its header, so a missing one is a doubt. JSON often leaves out optional keys, so there it also takes
 //! an unused key that looks like a misspelling.
 
-use super::{Column, Rules, Table, is_row};
+use super::{Column, Rules};
 use crate::doubt::{Cause, Doubt};
-use crate::records::members::Member;
 use crate::spelling::{as_argument, cited, names};
 use pasc_vm::types::TypeTable;
-use std::collections::HashSet;
-
-const MAX_UNUSED_NAMES: usize = 1000;
-const MAX_NAME_BYTES: usize = 100;
-
-/// What the present file has offered to one record type.
-#[derive(Default)]
-pub(super) struct Offered {
-    is_table: bool,
-    /// The names that fill no field.
-    unused: HashSet<String, foldhash::fast::RandomState>,
-}
-
-impl Table {
-    /// `indexes` has the member of each field.
-    pub(super) fn note_unused(&self, members: &[Member], indexes: &[Option<usize>]) {
-        let Some(offered) = &self.offered else {
-            return;
-        };
-        let mut columns = self.columns.iter().zip(indexes);
-        if !columns.any(|(column, index)| index.is_none() && column.is_lacking()) {
-            return;
-        }
-        let offered = &mut *offered.borrow_mut();
-        offered.is_table |= is_row(members);
-        for (index, Member { name, .. }) in members.iter().enumerate() {
-            if offered.unused.len() < MAX_UNUSED_NAMES
-                && name.len() <= MAX_NAME_BYTES
-                && !indexes.contains(&Some(index))
-                && !offered.unused.contains(&**name)
-            {
-                offered.unused.insert(name.to_string());
-            }
-        }
-    }
-}
 
 impl Column {
     fn is_lacking(&self) -> bool {
@@ -52,8 +15,7 @@ impl Column {
 }
 
 impl Rules {
-    /// The doubts at the end of a file. `envelope` has the names that options such as `--time-field` use.
-    pub(crate) fn missing_fields(
+    pub(super) fn missing_fields(
         &self,
         types: &TypeTable,
         file: &str,
@@ -61,10 +23,7 @@ impl Rules {
     ) -> Vec<Doubt> {
         let mut doubts = Vec::new();
         for (record, table, column) in self.used().filter(|(.., column)| column.is_lacking()) {
-            let Some(offered) = &table.offered else {
-                continue;
-            };
-            let offered = offered.borrow();
+            let offered = table.binding.borrow();
             let unused = offered.unused.iter().map(String::as_str);
             let similar = unused
                 .filter(|name| !envelope.iter().any(|used| names::alike(used, name)))
@@ -76,7 +35,7 @@ impl Rules {
                 .is_some_and(|(outer, _)| offered.unused.contains(outer));
             let field = format!("{}.{}", types.name(record), column.name);
             let problem = match similar {
-                _ if offered.is_table && !is_in_cell => {
+                _ if table.has_rows.get() && !is_in_cell => {
                     format!("{file} has no column for `{field}`")
                 }
                 Some(key) => format!(

@@ -4,6 +4,7 @@ use crate::convert::{Context, Origin, Typed};
 use crate::foreign::{FieldOptions, find_message};
 use crate::plan::Rules;
 use crate::plan::provenance::Fact;
+use crate::records::fields::Fields;
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
@@ -71,7 +72,7 @@ impl MalformedAs {
         provenance.reason = record.reason;
         let context = Context::of(program, Origin::Trace);
         Typed::new(&context, self.message, out)
-            .open_record(&self.rules, &[])
+            .open_record(&self.rules, &Fields::Listed(&[]))
             .ok()
     }
 }

@@ -1,21 +1,25 @@
 //! Turns records into inputs: finds the message, time and sender of each, and builds its frame.
 
+use super::binding::{Tolerance, position};
+use super::choices::Choices;
 use super::malformed::{Malformed, MalformedAs};
+use super::path::Path;
+use super::spellings::Clash;
 use crate::convert::{Context, Origin, Typed, missing};
-use crate::foreign::{Found, Member, Options, Raw, Wanted};
+use crate::foreign::{Member, Options, Raw, Wanted};
 use crate::line::record_name;
 use crate::near::did_you_mean;
 use crate::plan::provenance::Fact;
 use crate::plan::{Column, Rules};
 use crate::record::{Record, Whose};
-use crate::records::members::{follow, listed};
+use crate::records::Scanned;
+use crate::records::fields::Fields;
 use crate::spelling::{cited, names};
 use crate::unusable::Unusable;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Header, MAX_ADDRESS_BYTES};
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::TypeId;
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 /// The sender of a record, unless an option names a field.
@@ -30,6 +34,13 @@ pub(crate) struct Messages<'p> {
     fixed: Option<TypeId>,
     /// The messages that a record may name.
     public: Vec<(&'p str, TypeId)>,
+    choices: Choices,
+    type_path: Option<Path>,
+    sender_path: Option<Path>,
+    body_path: Option<Path>,
+    time_paths: Vec<Path>,
+    /// A time that is put together from several fields.
+    time_text: String,
     malformed_as: Option<MalformedAs>,
     /// Whether a field takes `@line` or the like, and whether one takes `@text`.
     takes_facts: bool,
@@ -53,22 +64,15 @@ fn messages(program: &Program) -> Vec<(&str, TypeId)> {
         .collect()
 }
 
-fn choose(messages: &[(&str, TypeId)], name: &str) -> Result<Option<TypeId>, String> {
-    match names::find(name, messages.iter().map(|(name, _)| *name), names::alike) {
-        Ok(index) => Ok(index.map(|index| messages[index].1)),
-        Err([first, second]) => Err(format!(
-            "{} matches both `{}` and `{}`",
-            cited(name),
-            messages[first].0,
-            messages[second].0
-        )),
-    }
+fn choices(messages: &[(&str, TypeId)]) -> Choices {
+    Choices::new(messages.iter().map(|(name, _)| *name))
 }
 
 /// The record of the message that an option names.
 pub fn find_message(program: &Program, name: &str) -> Result<TypeId, String> {
     let messages = messages(program);
-    choose(&messages, name)?.ok_or_else(|| {
+    let found = choices(&messages).choose(name, &Clash::default())?;
+    found.map(|index| messages[index].1).ok_or_else(|| {
         let names = Vec::from_iter(messages.iter().map(|(name, _)| *name));
         let hint = match did_you_mean(name, names.iter().copied()) {
             hint if hint.is_empty() && !names.is_empty() => {
@@ -100,6 +104,7 @@ impl<'p> Messages<'p> {
             .columns
             .iter()
             .filter_map(|(_, source)| Fact::of_column(source));
+        let path = |text: &String| Path::new(text, Tolerance::CaseAndPunctuation, true);
         Ok(Messages {
             whose,
             options: options.clone(),
@@ -118,7 +123,13 @@ impl<'p> Messages<'p> {
             takes_facts: facts.clone().next().is_some(),
             takes_text: facts.any(|fact| fact == Fact::Text),
             last_time: 0,
+            choices: choices(&public),
             public,
+            type_path: options.type_field.as_ref().map(path),
+            sender_path: options.sender_field.as_ref().map(path),
+            body_path: options.body_field.as_ref().map(path),
+            time_paths: options.time_fields.iter().map(path).collect(),
+            time_text: String::new(),
             clock: rules.column("", is_time),
             first_ordinal: crate::jsonl::first_ordinal(whose.program),
             count: 0,
@@ -173,8 +184,21 @@ impl<'p> Messages<'p> {
     }
 
     /// Starts a file. Fails if its `header` lacks a required field.
-    pub(crate) fn start_file(&self, rules: &Rules, header: &[String]) -> Result<(), String> {
+    pub(crate) fn start_file(&mut self, rules: &Rules, header: &[String]) -> Result<(), String> {
         self.clock.start_file();
+        self.choices = choices(&self.public);
+        let single = [
+            &mut self.type_path,
+            &mut self.sender_path,
+            &mut self.body_path,
+        ];
+        for path in single.into_iter().flatten().chain(&mut self.time_paths) {
+            path.start_file();
+        }
+        let is_in_header = |path: &&str| {
+            position(path).is_some_and(|index| index < header.len())
+                || header.iter().any(|name| names::alike(name, path))
+        };
         let value = Raw::Cell {
             text: "",
             between_commas: false,
@@ -188,10 +212,7 @@ impl<'p> Messages<'p> {
                 column.wanted(),
                 column.wanted().split('.').next().unwrap_or_default(),
             ];
-            let is_absent = paths
-                .iter()
-                .all(|path| matches!(follow(&members, path, names::alike), Ok(None)));
-            if is_absent && is_required && !header.is_empty() {
+            if is_required && !header.is_empty() && !paths.iter().any(is_in_header) {
                 return Err(missing(rules, field, column, &members));
             }
         }
@@ -199,19 +220,23 @@ impl<'p> Messages<'p> {
     }
 
     /// The input for a record; `None` if the program has no message for its type.
-    pub(crate) fn input(&mut self, rules: &Rules, found: &Found) -> Result<Option<Record>, String> {
-        let members = found.members;
+    pub(crate) fn input(
+        &mut self,
+        rules: &Rules,
+        found: &Scanned,
+    ) -> Result<Option<Record>, String> {
+        let fields = &found.fields;
         if self.takes_facts {
             let text = if self.takes_text { found.text } else { &[] };
             rules.provenance.borrow_mut().start_record(found.line, text);
         }
         let program = self.whose.program;
-        let Some(message) = self.message(members)? else {
+        let Some(message) = self.message(rules, fields)? else {
             return Ok(None);
         };
-        let time = self.time(rules, members)?;
-        let sender = match &self.options.sender_field {
-            Some(field) => named(members, "--sender-field", field)?.1,
+        let time = self.time(rules, fields)?;
+        let sender = match &mut self.sender_path {
+            Some(path) => path.require(fields, "--sender-field", &rules.clash)?.1,
             None => SENDER.into(),
         };
         if sender.len() > MAX_ADDRESS_BYTES {
@@ -223,9 +248,12 @@ impl<'p> Messages<'p> {
         self.body.clear();
         let context = Context::of(program, Origin::Trace);
         let typed = Typed::new(&context, message, &mut self.body);
-        let outcome = match &self.options.body_field {
-            Some(field) => typed.open_object(rules, &named(members, "--body-field", field)?.1),
-            None => typed.open_record(rules, members),
+        let outcome = match &mut self.body_path {
+            Some(path) => {
+                let (value, text) = path.require(fields, "--body-field", &rules.clash)?;
+                typed.open_parts(rules, &text, value.parts)
+            }
+            None => typed.open_record(rules, fields),
         };
         outcome.map_err(|mismatch| format!("{}{mismatch}", program.types.name(message)))?;
         self.record(message, time, &sender).map(Some)
@@ -279,12 +307,13 @@ impl<'p> Messages<'p> {
         })
     }
 
-    fn message(&mut self, members: &[Member]) -> Result<Option<TypeId>, String> {
-        let Some(field) = &self.options.type_field else {
+    fn message(&mut self, rules: &Rules, fields: &Fields) -> Result<Option<TypeId>, String> {
+        let Some(path) = &mut self.type_path else {
             return Ok(self.fixed);
         };
-        let (_, name) = named(members, "--type-field", field)?;
-        let message = choose(&self.public, &name)?;
+        let (_, name) = path.require(fields, "--type-field", &rules.clash)?;
+        let chosen = self.choices.choose(&name, &rules.clash)?;
+        let message = chosen.map(|index| self.public[index].1);
         if message.is_none() {
             self.unknown += 1;
             let name = cited(&name);
@@ -298,39 +327,22 @@ impl<'p> Messages<'p> {
         Ok(message)
     }
 
-    fn time(&self, rules: &Rules, members: &[Member]) -> Result<u64, String> {
-        let Some((first, others)) = self.options.time_fields.split_first() else {
+    fn time(&mut self, rules: &Rules, fields: &Fields) -> Result<u64, String> {
+        let Some((first, others)) = self.time_paths.split_first_mut() else {
             return Ok(0);
         };
-        let (raw, mut text) = named(members, "--time-field", first)?;
-        for field in others {
-            text.to_mut()
-                .extend([" ", &named(members, "--time-field", field)?.1]);
+        let (value, start) = first.require(fields, "--time-field", &rules.clash)?;
+        let first = &first.text;
+        let text = &mut self.time_text;
+        start.as_ref().clone_into(text);
+        for path in others {
+            text.push(' ');
+            text.push_str(&path.require(fields, "--time-field", &rules.clash)?.1);
         }
         let micros = self
             .clock
-            .micros(raw, text.trim())
-            .map_err(|why| format!("{first}: {}", rules.explain(&text, why)))?;
-        u64::try_from(micros).map_err(|_| format!("{first}: {} is before 1970, so it cannot be `now`; read it as a field, without `--time-field`", cited(&text)))
+            .micros(value.raw, text.trim())
+            .map_err(|why| format!("{first}: {}", rules.explain(text, why)))?;
+        u64::try_from(micros).map_err(|_| format!("{first}: {} is before 1970, so it cannot be `now`; read it as a field, without `--time-field`", cited(text)))
     }
-}
-
-/// The value and text of the field that an option names.
-pub fn named<'t>(
-    members: &[Member<'t>],
-    option: &str,
-    path: &str,
-) -> Result<(Raw<'t>, Cow<'t, str>), String> {
-    let Some(raw) = follow(members, path, names::alike)? else {
-        return Err(format!(
-            "there is no field {} for `{option}`; the record has {}",
-            cited(path),
-            listed(members)
-        ));
-    };
-    let text = raw.text()?;
-    if raw.is_null() || text.is_empty() {
-        return Err(format!("the field {} for `{option}` is empty", cited(path)));
-    }
-    Ok((raw, text))
 }

@@ -1,23 +1,35 @@
-//! Which member of a record fills which field of the program, and how its values are spelt.
+//! The third stage of reading: decides once which member of a record fills which field of the program, and how it is converted.
+//!
+//! Each record type gets a plan when it is first read: a [`Table`]. After a file's header, or the first use of a key, a record looks up
+//! no name. Each side of a run builds its own plans, so a flipped bit in one makes the sides disagree.
 //!
 //! [`Rules`] also remember what each field has shown so far. That can lead to an error or a doubt, but never changes how a value is read.
 
 mod absent;
+mod binding;
+mod choices;
 pub(crate) mod malformed;
 pub(crate) mod messages;
+pub(crate) mod path;
 pub(crate) mod provenance;
+mod spellings;
+pub(crate) mod table;
+pub(crate) mod target;
 
-use crate::records::members::{Member, Raw, both_match, follow, position};
+use crate::doubt::Doubt;
+use crate::records::members::Raw;
 use crate::spelling::dates::{self, Date};
 use crate::spelling::numbers::{Mark, Number};
 use crate::spelling::times::{self, DateOrder};
-use crate::spelling::{Setting, Spelling, Unreadable, cited, names};
-use absent::Offered;
+use crate::spelling::{Setting, Spelling, Unreadable, cited};
+use choices::Choices;
 use pasc_vm::Program;
-use pasc_vm::types::{Type, TypeId, TypeTable};
+use pasc_vm::types::{TypeId, TypeTable};
 use provenance::{Fact, Provenance};
-use smallvec::SmallVec;
+use spellings::Clash;
 use std::cell::{Cell, OnceCell, RefCell};
+use std::collections::HashMap;
+use table::Table;
 
 /// What the options say about fields. A field is named as `amount` or as `Payment.amount`.
 #[derive(Clone, Default, Debug)]
@@ -34,33 +46,18 @@ pub(crate) struct Rules {
     options: Option<FieldOptions>,
     /// By the id of the record's type.
     tables: Vec<OnceCell<Box<Table>>>,
+    /// By the id of the enum's type.
+    variants: RefCell<HashMap<u32, Choices, foldhash::fast::RandomState>>,
+    pub(crate) clash: Clash,
     pub(crate) provenance: RefCell<Provenance>,
     /// If a number of the last record was the sum of its field so far: the number of terms in that sum. The parser resets it.
     pub(crate) summed_terms: Cell<u64>,
 }
 
-/// The fields of one record type.
-pub(crate) struct Table {
-    pub(crate) columns: Vec<Column>,
-    /// Records mostly have the same names as the one before.
-    last: RefCell<Option<Binding>>,
-    was_used: Cell<bool>,
-    /// `None` over HTTP, which has no doubts.
-    offered: Option<RefCell<Offered>>,
-}
-
-struct Binding {
-    names: Vec<String>,
-    /// Whether these are the columns of the present file, which all its rows share.
-    is_header: bool,
-    /// For each field, the index of its member.
-    indexes: Vec<Option<usize>>,
-}
-
 /// One field.
 #[derive(Default)]
 pub(crate) struct Column {
-    name: String,
+    pub(crate) name: String,
     /// The member that an option gives to this field.
     pub(crate) source: Option<String>,
     pub(crate) spelling: Spelling,
@@ -82,6 +79,8 @@ impl Rules {
     pub(crate) fn of_request(program: &Program) -> Rules {
         Rules {
             options: None,
+            variants: RefCell::default(),
+            clash: Clash::default(),
             provenance: RefCell::default(),
             summed_terms: Cell::new(0),
             tables: (0..program.types.len()).map(|_| OnceCell::new()).collect(),
@@ -116,6 +115,7 @@ impl Rules {
         }
     }
 
+    #[inline]
     pub(crate) fn table(&self, types: &TypeTable, record: TypeId) -> &Table {
         self.tables[record.0 as usize].get_or_init(|| {
             let owner = types.name(record);
@@ -123,13 +123,27 @@ impl Rules {
                 let qualified = format!("{owner}.{}", field.name);
                 self.column(&field.name, |name| name == field.name || name == qualified)
             });
-            Box::new(Table {
-                columns: columns.collect(),
-                last: RefCell::default(),
-                was_used: Cell::new(false),
-                offered: self.options.is_some().then(RefCell::default),
-            })
+            Table::new(types, record, columns.collect(), self.options.is_some()).into()
         })
+    }
+
+    /// The tag of the variant that a text names.
+    pub(crate) fn variant(
+        &self,
+        types: &TypeTable,
+        ty: TypeId,
+        text: &str,
+    ) -> Result<Option<usize>, String> {
+        let mut variants = self.variants.borrow_mut();
+        let choices = variants.entry(ty.0).or_insert_with(|| {
+            Choices::new(
+                types
+                    .variants(ty)
+                    .iter()
+                    .map(|variant| variant.name.as_str()),
+            )
+        });
+        choices.choose(text, &self.clash)
     }
 
     pub(crate) fn column(&self, name: &str, is_meant: impl Fn(&str) -> bool) -> Column {
@@ -176,13 +190,22 @@ impl Rules {
 
     /// Another file may have other columns and spellings.
     pub(crate) fn start_file(&self) {
+        self.variants.take();
         for table in self.tables.iter().filter_map(OnceCell::get) {
-            table.last.take();
-            if let Some(offered) = &table.offered {
-                offered.take();
-            }
-            table.columns.iter().for_each(Column::start_file);
+            table.start_file();
         }
+    }
+
+    /// `envelope` has the names that options such as `--time-field` use.
+    pub(crate) fn doubts_at_end(
+        &self,
+        types: &TypeTable,
+        file: &str,
+        envelope: &[&str],
+    ) -> Vec<Doubt> {
+        let mut doubts = self.missing_fields(types, file, envelope);
+        doubts.extend(self.clash.take_doubt(file));
+        doubts
     }
 
     /// Adds a number to the sum of its field, which helps to recognise a line of totals.
@@ -201,94 +224,6 @@ impl Rules {
     /// How often a default took the place of an empty value.
     pub(crate) fn defaults(&self) -> u64 {
         self.used().map(|(.., column)| column.defaults.get()).sum()
-    }
-}
-
-fn is_row(members: &[Member]) -> bool {
-    members
-        .first()
-        .is_some_and(|member| matches!(member.value, Raw::Cell { .. }))
-}
-
-impl Binding {
-    fn fits(&self, members: &[Member]) -> bool {
-        if is_row(members) {
-            return self.is_header && self.names.len() == members.len();
-        }
-        !self.is_header
-            && self
-                .names
-                .iter()
-                .eq(members.iter().map(|member| &member.name))
-    }
-}
-
-impl Table {
-    /// The value of each field, if the record has one.
-    pub(crate) fn values<'t>(
-        &self,
-        members: &[Member<'t>],
-    ) -> Result<SmallVec<[Option<Raw<'t>>; 8]>, String> {
-        let mut last = self.last.borrow_mut();
-        let binding = match &mut *last {
-            Some(last) if last.fits(members) => last,
-            last => last.insert(self.bind(members)?),
-        };
-        let mut values = SmallVec::with_capacity(self.columns.len());
-        for (column, index) in self.columns.iter().zip(&binding.indexes) {
-            let value = match (index, &column.source) {
-                (Some(index), _) => Some(members[*index].value),
-                (None, Some(source)) if column.fact.is_none() => {
-                    follow(members, source, |_, _| false)?
-                }
-                (None, _) => None,
-            };
-            column.is_in_file.update(|was| was || value.is_some());
-            values.push(value);
-        }
-        Ok(values)
-    }
-
-    fn bind(&self, members: &[Member]) -> Result<Binding, String> {
-        self.was_used.set(true);
-        let names = members.iter().map(|member| &*member.name);
-        let is_taken = |name: &str, by_source: bool| {
-            self.columns
-                .iter()
-                .any(|column| column.wanted() == name && (by_source || column.source.is_none()))
-        };
-        let mut indexes: Vec<Option<usize>> = Vec::with_capacity(self.columns.len());
-        for column in &self.columns {
-            // The punctuation in an option counts, because `+1` is not `-1`.
-            let is_close = |name: &str, wanted: &str| match column.source {
-                Some(_) => name.eq_ignore_ascii_case(wanted) && !is_taken(name, true),
-                None => names::alike(name, wanted) && !is_taken(name, false),
-            };
-            let index = match position(members, column.wanted()) {
-                None => names::find(column.wanted(), names.clone(), is_close),
-                numbered => Ok(numbered),
-            };
-            let index = index.map_err(|pair| both_match(members, pair, &column.name))?;
-            let mut earlier = self.columns.iter().zip(&indexes);
-            if let Some(shared) = index.filter(|_| column.source.is_none())
-                && let Some((rival, _)) =
-                    earlier.find(|(other, at)| **at == index && other.source.is_none())
-            {
-                let name = cited(&members[shared].name);
-                return Err(format!(
-                    "{name} matches both `{}` and `{}`",
-                    rival.name, column.name
-                ));
-            }
-            indexes.push(index);
-        }
-        self.note_unused(members, &indexes);
-        let names = names.map(str::to_owned).collect();
-        Ok(Binding {
-            names,
-            indexes,
-            is_header: is_row(members),
-        })
     }
 }
 
@@ -311,16 +246,12 @@ impl Column {
         &self,
         raw: Raw,
         text: &'t str,
-        ty: &Type,
+        is_for_int: bool,
     ) -> Result<Number<'t>, Unreadable> {
         if !raw.is_text() {
             return Number::plain(text);
         }
-        let number = Number::parse(
-            text,
-            &self.spelling,
-            raw.trusts_point(matches!(ty, Type::Int)),
-        )?;
+        let number = Number::parse(text, &self.spelling, raw.trusts_point(is_for_int))?;
         agrees(&self.mark, number.mark)
             .then_some(number)
             .ok_or(Unreadable::MixedMarks)
@@ -340,10 +271,7 @@ impl Column {
             Err(Unreadable::NotTime) => {}
             Err(why) => return Err(why),
         }
-        match (
-            self.number(raw, text, &Type::Duration),
-            self.spelling.unit_nanos,
-        ) {
+        match (self.number(raw, text, false), self.spelling.unit_nanos) {
             (Err(Unreadable::NotNumber), _) => times::span(text).ok_or(Unreadable::NotTime),
             (number, Some(unit)) => number?.micros(unit),
             (_, None) if self.spelling.date_format.is_some() => Err(Unreadable::NotTime),

@@ -3,6 +3,7 @@
 //! Most lines have no quote, and no space next to a delimiter. Such a line is split in blocks, and any other cell by cell.
 
 use super::block::{BLOCK_BYTES, Block};
+use super::fields::Row;
 use super::members::MAX_MEMBERS;
 use super::{MAX_RECORD_BYTES, TableOptions};
 use memchr::{memchr, memchr2};
@@ -264,6 +265,17 @@ impl Cells {
 
     pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = &str> + DoubleEndedIterator + Clone {
         self.cells.iter().map(|cell| &self.text[cell.clone()])
+    }
+
+    /// The cells under the names of their columns.
+    #[inline]
+    pub(super) fn under<'t>(&'t self, names: &'t [String]) -> Row<'t> {
+        Row {
+            names,
+            text: &self.text,
+            cells: &self.cells,
+            between_commas: self.delimiter == b',',
+        }
     }
 
     /// A cell that a short row lacks is empty.

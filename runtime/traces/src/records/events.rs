@@ -2,7 +2,9 @@
 //!
 //! One pass over a record finds its end and its members. [`Objects`] knows the punctuation between records.
 
-use super::{Checks, Found, Member, Members};
+use super::fields::{Fields, Parts};
+use super::scan::{self, Node};
+use super::{Checks, Members, Scanned};
 use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
 use crate::plan::malformed::Malformed;
@@ -18,6 +20,10 @@ pub(super) struct Events {
     /// The keys that lead to the array of records. It is empty if the records are at the top.
     path: Vec<String>,
     is_inside: bool,
+    /// The parts of the present record.
+    nodes: Vec<Node>,
+    /// The present record without its check, if it has one.
+    unchecked: Vec<u8>,
     pub(super) checks: Checks,
     pub(super) malformed: Option<Malformed>,
 }
@@ -32,6 +38,8 @@ impl Events {
                 .map(str::to_owned)
                 .collect(),
             is_inside: false,
+            nodes: Vec::new(),
+            unchecked: Vec::new(),
             checks,
             malformed: None,
         }
@@ -40,7 +48,7 @@ impl Events {
     pub(super) fn read<T>(
         &mut self,
         input: &mut impl BufRead,
-        take: impl FnMut(Found) -> T,
+        take: impl FnMut(&Scanned) -> T,
     ) -> Result<Option<T>, Problem> {
         let record = self.next(input, take);
         record.map_err(|fault| match fault {
@@ -55,7 +63,7 @@ impl Events {
     fn next<T>(
         &mut self,
         input: &mut impl BufRead,
-        mut take: impl FnMut(Found) -> T,
+        mut take: impl FnMut(&Scanned) -> T,
     ) -> Result<Option<T>, Fault> {
         while self.seek(input)? {
             if let Some(taken) = self.record(input, &mut take)? {
@@ -87,38 +95,43 @@ impl Events {
     fn record<T>(
         &mut self,
         input: &mut impl BufRead,
-        take: impl FnOnce(Found) -> T,
+        take: impl FnOnce(&Scanned) -> T,
     ) -> Result<Option<T>, Fault> {
         let line = self.objects.line();
         let mut pending = Pending::default();
         let error = loop {
             let window = &mut self.objects.window;
-            let text = window.bytes();
-            let mut values = Deserializer::from_slice(text).into_iter::<Members>();
-            let error = match values.next() {
-                Some(Ok(Members(members))) => {
-                    let length = values.byte_offset();
-                    let found = Found {
-                        members: &members,
-                        text: &text[..length],
-                        line,
-                    };
-                    let taken = match members.last() {
-                        Some(last)
-                            if last.name == checksums::NAME && self.checks != Checks::Declared =>
-                        {
-                            self.checks = Checks::Seen;
-                            without_check(&found, last, take)
-                        }
-                        _ => Some(take(found)),
-                    };
-                    self.objects.skip_value(length);
-                    return Ok(taken);
+            let bytes = window.bytes();
+            if let Some(object) = scan::object(bytes, &mut self.nodes)
+                && let Ok(text) = simdutf8::basic::from_utf8(&bytes[..object.length])
+            {
+                let mut parts = Parts {
+                    text,
+                    nodes: &self.nodes,
+                };
+                let mut text = text.as_bytes();
+                let mut is_record = true;
+                if let Some(last) = object.last_member
+                    && parts.written_key(last) == checksums::NAME.as_bytes()
+                    && self.checks != Checks::Declared
+                {
+                    self.checks = Checks::Seen;
+                    let check = parts.value(last).raw;
+                    is_record = last > 0 || !check.text().is_ok_and(|text| is_closing(&text));
+                    parts.nodes = &parts.nodes[..last];
+                    text = without_check(text, &mut self.unchecked);
                 }
-                error => error.and_then(Result::err),
-            };
+                let fields = Fields::Object(parts);
+                let taken = is_record.then(|| take(&Scanned { fields, text, line }));
+                self.objects.skip_value(object.length);
+                return Ok(taken);
+            }
+            let error = Deserializer::from_slice(bytes)
+                .into_iter::<Members>()
+                .next();
+            let error = error.and_then(Result::err);
             match error {
-                Some(error) if !is_at_end(&error, text) => break Some(error),
+                Some(error) if !is_at_end(&error, bytes) => break Some(error),
                 _ if !pending.grow(window, input)? => break error,
                 _ => {}
             }
@@ -263,19 +276,12 @@ impl Events {
     }
 }
 
-/// Passes on a record without its last member. Returns `None` for the closing line.
-fn without_check<T>(found: &Found, check: &Member, take: impl FnOnce(Found) -> T) -> Option<T> {
-    let members = &found.members[..found.members.len() - 1];
-    if members.is_empty() && check.value.text().is_ok_and(|text| is_closing(&text)) {
-        return None;
-    }
-    let end = memchr::memrchr(b',', found.text).unwrap_or("{".len());
-    let text = &[&found.text[..end], b"}"].concat();
-    Some(take(Found {
-        members,
-        text,
-        line: found.line,
-    }))
+/// A record without its last member.
+fn without_check<'b>(record: &[u8], buffer: &'b mut Vec<u8>) -> &'b [u8] {
+    let end = memchr::memrchr(b',', record).unwrap_or("{".len());
+    record[..end].clone_into(buffer);
+    buffer.push(b'}');
+    buffer
 }
 
 fn syntax(error: &serde_json::Error) -> String {

@@ -1,7 +1,7 @@
 //! The fields of a record as a file has them: names, and values that are still text. Every format produces these.
 
 use crate::json::parse::Key;
-use crate::spelling::{cited, names};
+use crate::spelling::cited;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
@@ -98,47 +98,6 @@ impl<'de> Visitor<'de> for Members<'de> {
             self.0.push(Member { name, value });
         }
         Ok(self)
-    }
-}
-
-/// The value that an option names: by its name, by the number of its column, or by a path such as `data.object.id`.
-pub(crate) fn follow<'t>(
-    members: &[Member<'t>],
-    path: &str,
-    is_close: fn(&str, &str) -> bool,
-) -> Result<Option<Raw<'t>>, String> {
-    let named = |wanted, is_close: fn(&str, &str) -> bool| {
-        let found = names::find(wanted, members.iter().map(|member| &*member.name), is_close);
-        let found = found.map_err(|pair| both_match(members, pair, wanted))?;
-        Ok::<_, String>(found.map(|index| members[index].value))
-    };
-    if let Some(index) = position(members, path) {
-        return Ok(Some(members[index].value));
-    }
-    if let Some(value) = named(path, |_, _| false)? {
-        return Ok(Some(value));
-    }
-    if let Some((first, rest)) = path.split_once('.')
-        && let Some(Raw::Json(text) | Raw::Cell { text, .. }) = named(first, is_close)?
-        && text.starts_with('{')
-    {
-        return follow(&Members::parse(text)?.0, rest, is_close);
-    }
-    named(path, is_close)
-}
-
-/// The index of the column that a number from 1 stands for. In a table, this wins over a column that has the number as its name.
-pub(crate) fn position(members: &[Member], number: &str) -> Option<usize> {
-    let index = number.parse::<usize>().ok()?.checked_sub(1)?;
-    (matches!(members.get(index)?.value, Raw::Cell { .. }) && !number.starts_with('+'))
-        .then_some(index)
-}
-
-#[cold]
-pub(crate) fn both_match(members: &[Member], pair: [usize; 2], wanted: &str) -> String {
-    match pair.map(|index| cited(&members[index].name)) {
-        [first, second] if first == second => format!("{first} occurs twice"),
-        [first, second] => format!("both {first} and {second} match `{wanted}`"),
     }
 }
 

@@ -7,12 +7,14 @@ mod block;
 mod cells;
 mod charset;
 mod events;
+pub(crate) mod fields;
 mod footer;
 mod header;
 #[doc(hidden)]
 pub(crate) mod members;
 pub(crate) mod objects;
 mod quotes;
+pub(crate) mod scan;
 pub(crate) mod table;
 mod totals;
 mod width;
@@ -29,7 +31,8 @@ use crate::stream::Stream;
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
 use events::Events;
-use members::{Member, Members, Raw};
+use fields::Fields;
+use members::{Member, Members};
 use std::io::{self, BufRead};
 use table::Table;
 
@@ -44,6 +47,13 @@ pub struct Found<'r, 't> {
     pub text: &'t [u8],
     /// The line on which it starts.
     pub line: u64,
+}
+
+/// Like [`Found`], for a plan, which looks only at the members that it needs.
+pub(crate) struct Scanned<'r, 't> {
+    pub(crate) fields: Fields<'r, 't>,
+    pub(crate) text: &'t [u8],
+    pub(crate) line: u64,
 }
 
 /// Whether a file has the checks of `--checksums`, which are no part of its records.
@@ -110,7 +120,21 @@ impl Records {
     }
 
     /// Gives the next record to `take`; `None` at the end.
-    pub fn read<T>(&mut self, take: impl FnMut(Found) -> T) -> Result<Option<T>, Problem> {
+    pub fn read<T>(&mut self, mut take: impl FnMut(Found) -> T) -> Result<Option<T>, Problem> {
+        self.scan(|scanned| {
+            take(Found {
+                members: &scanned.fields.members(),
+                text: scanned.text,
+                line: scanned.line,
+            })
+        })
+    }
+
+    /// Like [`Records::read`], without a list of the members.
+    pub(crate) fn scan<T>(
+        &mut self,
+        take: impl FnMut(&Scanned) -> T,
+    ) -> Result<Option<T>, Problem> {
         match &mut self.format {
             Format::Table(table) => table.read(&mut self.stream.input, take),
             Format::Events(events) => events.read(&mut self.stream.input, take),

@@ -2,12 +2,13 @@
 
 use super::cells::{Cells, Flaw};
 use super::charset::Charset;
+use super::fields::Fields;
 use super::footer::Footer;
 use super::header::{self, Layout, Wanted};
 use super::quotes::{Quotes, Separator};
 use super::totals::Totals;
 use super::width::Width;
-use super::{Checks, Found, Member, Options, Raw, counted};
+use super::{Checks, Options, Scanned, counted};
 use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
 use crate::doubt::{Cause, Doubt};
@@ -15,7 +16,6 @@ use crate::plan::malformed::Malformed;
 use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
-use smallvec::SmallVec;
 use std::io::BufRead;
 
 /// The start of the name of a column that has none.
@@ -141,7 +141,7 @@ impl Table {
     pub(super) fn read<T>(
         &mut self,
         input: &mut impl BufRead,
-        take: impl FnOnce(Found) -> T,
+        take: impl FnOnce(&Scanned) -> T,
     ) -> Result<Option<T>, Problem> {
         if !self.next_row(input).map_err(Problem::Broken)? {
             return Ok(None);
@@ -157,20 +157,8 @@ impl Table {
         if let Some(footer) = &mut self.footer {
             footer.note_row(&self.cells);
         }
-        let between_commas = self.layout.delimiter == Some(b',');
-        let members = self
-            .own_names()
-            .iter()
-            .zip(self.cells.iter().chain(std::iter::repeat("")))
-            .map(|(name, text)| Member {
-                name: name.into(),
-                value: Raw::Cell {
-                    text,
-                    between_commas,
-                },
-            });
-        Ok(Some(take(Found {
-            members: &SmallVec::<[Member; 16]>::from_iter(members),
+        Ok(Some(take(&Scanned {
+            fields: Fields::Row(self.cells.under(self.own_names())),
             text: self.without_check(self.cells.row()).as_bytes(),
             line: self.line,
         })))

@@ -1,0 +1,324 @@
+//! Finds the members of a record that have some wanted names.
+//!
+//! A table's header is matched once, and all its rows use the result. JSON learns what each new key matches, in a table of bounded
+//! size. Records mostly have the same keys as the one before, so that is tried first.
+
+use super::spellings::{Clash, FirstSpelling, Signature};
+use crate::records::fields::{Fields, Parts};
+use crate::spelling::{cited, names};
+use smallvec::SmallVec;
+use std::collections::{HashMap, HashSet};
+
+/// A full table is emptied, and learns again.
+pub(super) const MAX_LEARNED_NAMES: usize = 4096;
+/// A longer name is matched each time.
+pub(super) const MAX_LEARNED_BYTES: usize = 256;
+const MAX_UNUSED_NAMES: usize = 1000;
+const MAX_UNUSED_BYTES: usize = 100;
+
+/// What may differ if no member has the exact name.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Tolerance {
+    Nothing,
+    Case,
+    CaseAndPunctuation,
+}
+
+pub(super) struct Wanted {
+    name: String,
+    tolerance: Tolerance,
+    /// The index of the column that a number from 1 stands for. In a table, this wins over a column that has the number as its name.
+    position: Option<usize>,
+    spelling: FirstSpelling,
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default)]
+enum Fit {
+    #[default]
+    None,
+    Loose,
+    Exact,
+}
+
+/// The wanted names that a member's name matches.
+#[derive(Default)]
+struct Matches {
+    wanted: SmallVec<[(usize, Fit); 1]>,
+    signature: Signature,
+}
+
+/// The best member so far for a wanted name.
+#[derive(Clone, Copy, Default)]
+struct Slot {
+    fit: Fit,
+    member: usize,
+    /// A later member that fits equally well.
+    rival: Option<usize>,
+    signature: Signature,
+}
+
+struct Learned {
+    key: Box<[u8]>,
+    matches: Matches,
+}
+
+#[derive(Default)]
+pub(super) struct Binding {
+    wanted: Vec<Wanted>,
+    /// One for each wanted name, as of the last record.
+    slots: Vec<Slot>,
+    /// Whether the slots are those of the present file's header.
+    has_header: bool,
+    /// Whether a slot may have a rival, or share its member with another.
+    is_contested: bool,
+    /// Learning does not pay for a single record.
+    learns: bool,
+    learned: Vec<Learned>,
+    /// These and the next hold indexes of `learned`.
+    by_key: HashMap<Box<[u8]>, usize, foldhash::fast::RandomState>,
+    /// The key that was last seen at each place in an object.
+    recent: Vec<usize>,
+    /// Some names of the present file that match nothing.
+    pub(super) unused: HashSet<String, foldhash::fast::RandomState>,
+}
+
+impl Wanted {
+    pub(super) fn named(name: &str, tolerance: Tolerance) -> Wanted {
+        Wanted {
+            name: name.to_owned(),
+            tolerance,
+            position: None,
+            spelling: FirstSpelling::default(),
+        }
+    }
+
+    pub(super) fn named_or_numbered(name: &str, tolerance: Tolerance) -> Wanted {
+        Wanted {
+            position: position(name),
+            ..Wanted::named(name, tolerance)
+        }
+    }
+}
+
+/// The index of the column that a number from 1 stands for.
+pub(super) fn position(number: &str) -> Option<usize> {
+    if number.starts_with('+') {
+        return None;
+    }
+    number.parse::<usize>().ok()?.checked_sub(1)
+}
+
+impl Binding {
+    pub(super) fn new(wanted: Vec<Wanted>, learns: bool) -> Binding {
+        Binding {
+            slots: vec![Slot::default(); wanted.len()],
+            wanted,
+            learns,
+            ..Binding::default()
+        }
+    }
+
+    pub(super) fn start_file(&mut self) {
+        let mut wanted = std::mem::take(&mut self.wanted);
+        for wanted in &mut wanted {
+            wanted.spelling = FirstSpelling::default();
+        }
+        *self = Binding::new(wanted, self.learns);
+    }
+
+    /// Takes the next record. Returns false if it certainly has only wanted names that an earlier one had.
+    #[inline]
+    pub(super) fn bind(&mut self, fields: &Fields, clash: &Clash) -> bool {
+        if self.has_header && matches!(fields, Fields::Row(_)) {
+            return false;
+        }
+        self.bind_anew(fields, clash)
+    }
+
+    fn bind_anew(&mut self, fields: &Fields, clash: &Clash) -> bool {
+        self.slots.fill(Slot::default());
+        self.is_contested = false;
+        self.has_header = matches!(fields, Fields::Row(_));
+        match fields {
+            Fields::Object(parts) if self.learns => self.bind_keys(*parts),
+            _ => self.bind_names(fields),
+        }
+        let mut has_news = false;
+        for (wanted, slot) in self.wanted.iter_mut().zip(&self.slots) {
+            if slot.fit != Fit::None && !wanted.spelling.agrees(slot.signature) {
+                let text = fields.name(slot.member);
+                wanted
+                    .spelling
+                    .note(&text, slot.signature, &wanted.name, clash);
+                has_news = true;
+            }
+        }
+        has_news
+    }
+
+    #[inline(never)]
+    fn bind_names(&mut self, fields: &Fields) {
+        for member in fields.indexes() {
+            let matches = self.matches(&fields.name(member));
+            self.is_contested |= matches.offer(member, &mut self.slots);
+        }
+        let columns = fields.columns().unwrap_or(0);
+        for (wanted, slot) in self.wanted.iter().zip(&mut self.slots) {
+            if let Some(member) = wanted.position.filter(|position| *position < columns) {
+                *slot = Slot {
+                    fit: Fit::Exact,
+                    member,
+                    ..Slot::default()
+                };
+            }
+        }
+    }
+
+    fn bind_keys(&mut self, parts: Parts) {
+        for (place, member) in parts.indexes().enumerate() {
+            let key = parts.written_key(member);
+            let recent = self.recent.get(place).map(|index| &self.learned[*index]);
+            self.is_contested |= match recent {
+                Some(recent) if *recent.key == *key => {
+                    recent.matches.offer(member, &mut self.slots)
+                }
+                _ => self.bind_key(parts, member, place),
+            };
+        }
+    }
+
+    /// Returns whether the member is in a contest.
+    #[inline(never)]
+    fn bind_key(&mut self, parts: Parts, member: usize, place: usize) -> bool {
+        let key = parts.written_key(member);
+        let index = match self.by_key.get(key) {
+            Some(index) => *index,
+            None => {
+                let matches = self.matches(&Fields::Object(parts).name(member));
+                if key.len() > MAX_LEARNED_BYTES {
+                    return matches.offer(member, &mut self.slots);
+                }
+                self.learn(key, matches)
+            }
+        };
+        if self.recent.len() <= place {
+            self.recent.resize(place + 1, index);
+        }
+        self.recent[place] = index;
+        self.learned[index].matches.offer(member, &mut self.slots)
+    }
+
+    fn learn(&mut self, key: &[u8], matches: Matches) -> usize {
+        if self.learned.len() == MAX_LEARNED_NAMES {
+            self.learned.clear();
+            self.by_key.clear();
+            self.recent.clear();
+        }
+        let index = self.learned.len();
+        self.by_key.insert(key.into(), index);
+        self.learned.push(Learned {
+            key: key.into(),
+            matches,
+        });
+        index
+    }
+
+    fn matches(&mut self, name: &str) -> Matches {
+        // A name that one field has exactly matches no other loosely, unless an option gave it to that field.
+        let mut owners = self.wanted.iter().filter(|wanted| wanted.name == name);
+        let is_taken = owners.clone().next().is_some();
+        let is_own_name = owners.any(|wanted| wanted.tolerance == Tolerance::CaseAndPunctuation);
+        let mut matches = Matches::default();
+        for (index, wanted) in self.wanted.iter().enumerate() {
+            let is_close = match wanted.tolerance {
+                Tolerance::Nothing => false,
+                Tolerance::Case => !is_taken && name.eq_ignore_ascii_case(&wanted.name),
+                Tolerance::CaseAndPunctuation => !is_own_name && names::alike(name, &wanted.name),
+            };
+            if wanted.name == name {
+                matches.wanted.push((index, Fit::Exact));
+            } else if is_close {
+                matches.wanted.push((index, Fit::Loose));
+            }
+        }
+        if !matches.wanted.is_empty() {
+            matches.signature = Signature::of(name);
+        } else if self.learns
+            && self.unused.len() < MAX_UNUSED_NAMES
+            && name.len() <= MAX_UNUSED_BYTES
+        {
+            self.unused.insert(name.to_owned());
+        }
+        matches
+    }
+
+    /// The member of the last record that has a wanted name.
+    #[inline]
+    pub(super) fn member(&self, wanted: usize) -> Option<usize> {
+        let slot = &self.slots[wanted];
+        (slot.fit != Fit::None).then_some(slot.member)
+    }
+
+    pub(super) fn is_exact(&self, wanted: usize) -> bool {
+        self.slots[wanted].fit == Fit::Exact
+    }
+
+    /// Like [`Binding::member`], but fails if two members fit equally well. `label` stands for the wanted name in the error.
+    #[inline]
+    pub(super) fn only_member(
+        &self,
+        wanted: usize,
+        fields: &Fields,
+        label: &str,
+    ) -> Result<Option<usize>, String> {
+        let slot = &self.slots[wanted];
+        let Some(rival) = slot.rival else {
+            return Ok(self.member(wanted));
+        };
+        Err(both_match(fields, [slot.member, rival], label))
+    }
+
+    /// Runs `check` if members compete in the last record, and it has not approved them yet.
+    #[inline]
+    pub(super) fn settle(
+        &mut self,
+        check: impl FnOnce(&Binding) -> Result<(), String>,
+    ) -> Result<(), String> {
+        if self.is_contested {
+            check(self)?;
+            self.is_contested = false;
+        }
+        Ok(())
+    }
+}
+
+impl Matches {
+    /// Returns whether the member is in a contest.
+    #[inline]
+    fn offer(&self, member: usize, slots: &mut [Slot]) -> bool {
+        let mut is_contested = self.wanted.len() > 1;
+        for &(wanted, fit) in &self.wanted {
+            let slot = &mut slots[wanted];
+            if fit > slot.fit {
+                *slot = Slot {
+                    fit,
+                    member,
+                    rival: None,
+                    signature: self.signature,
+                };
+            } else if fit == slot.fit {
+                slot.rival.get_or_insert(member);
+                is_contested = true;
+            }
+        }
+        is_contested
+    }
+}
+
+#[cold]
+fn both_match(fields: &Fields, pair: [usize; 2], wanted: &str) -> String {
+    match pair.map(|index| cited(&fields.name(index))) {
+        [first, second] if first == second => format!("{first} occurs twice"),
+        [first, second] => format!("both {first} and {second} match `{wanted}`"),
+    }
+}

@@ -1,0 +1,151 @@
+//! A record as a reader has found it: the places of its names and values. A value is looked at only if a plan asks for it.
+
+use super::members::{Member, Members, Raw};
+use super::scan::{self, Node};
+use std::borrow::Cow;
+use std::ops::Range;
+
+/// The members of a record. Each has an index, though those of an object are not consecutive.
+#[derive(Clone, Copy)]
+pub(crate) enum Fields<'r, 't> {
+    Row(Row<'t>),
+    Object(Parts<'r, 't>),
+    Listed(&'r [Member<'t>]),
+}
+
+/// All rows of a file have the same names.
+#[derive(Clone, Copy)]
+pub(crate) struct Row<'t> {
+    pub(super) names: &'t [String],
+    pub(super) text: &'t str,
+    /// A short row has fewer cells than names.
+    pub(super) cells: &'t [Range<usize>],
+    pub(super) between_commas: bool,
+}
+
+/// The members of a JSON object, or the elements of an array.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Parts<'r, 't> {
+    pub(super) text: &'t str,
+    pub(super) nodes: &'r [Node],
+}
+
+#[derive(Clone, Copy)]
+pub(crate) struct Value<'r, 't> {
+    pub(crate) raw: Raw<'t>,
+    /// It is empty if they have not been found yet, as for JSON inside a string.
+    pub(crate) parts: Parts<'r, 't>,
+}
+
+impl<'t> From<Raw<'t>> for Value<'_, 't> {
+    fn from(raw: Raw<'t>) -> Self {
+        Value {
+            raw,
+            parts: Parts::default(),
+        }
+    }
+}
+
+impl<'r, 't> Fields<'r, 't> {
+    #[inline]
+    pub(crate) fn value(&self, index: usize) -> Value<'r, 't> {
+        match self {
+            Fields::Row(row) => Value::from(Raw::Cell {
+                text: row
+                    .cells
+                    .get(index)
+                    .map_or("", |cell| &row.text[cell.clone()]),
+                between_commas: row.between_commas,
+            }),
+            Fields::Object(parts) => parts.value(index),
+            Fields::Listed(members) => members[index].value.into(),
+        }
+    }
+
+    pub(crate) fn name(&self, index: usize) -> Cow<'t, str> {
+        match self {
+            Fields::Row(row) => Cow::Borrowed(&row.names[index]),
+            Fields::Object(parts) => {
+                let key = &parts.nodes[index].key;
+                let quoted = Raw::Json(&parts.text[key.start - 1..=key.end]);
+                // The scanner has checked the escapes of all keys.
+                quoted.text().unwrap_or_default()
+            }
+            Fields::Listed(members) => members[index].name.clone(),
+        }
+    }
+
+    pub(crate) fn indexes(&self) -> impl Iterator<Item = usize> {
+        let (count, parts) = match self {
+            Fields::Row(row) => (row.names.len(), Parts::default()),
+            Fields::Object(parts) => (0, *parts),
+            Fields::Listed(members) => (members.len(), Parts::default()),
+        };
+        (0..count).chain(parts.indexes())
+    }
+
+    /// The number of columns, if this is a row of a table.
+    pub(crate) fn columns(&self) -> Option<usize> {
+        match self {
+            Fields::Row(row) => Some(row.names.len()),
+            Fields::Listed(members @ [first, ..]) if matches!(first.value, Raw::Cell { .. }) => {
+                Some(members.len())
+            }
+            _ => None,
+        }
+    }
+
+    pub(crate) fn members(&self) -> Vec<Member<'t>> {
+        let member = |index| Member {
+            name: self.name(index),
+            value: self.value(index).raw,
+        };
+        self.indexes().map(member).collect()
+    }
+}
+
+impl<'r, 't> Parts<'r, 't> {
+    /// Scans a text that has one JSON object.
+    pub(crate) fn of_object(text: &'t str, nodes: &'r mut Vec<Node>) -> Result<Self, String> {
+        let is_space = |byte| matches!(byte, b' ' | b'\n' | b'\t' | b'\r');
+        match scan::object(text.as_bytes(), nodes) {
+            Some(object) if text[object.length..].bytes().all(is_space) => {
+                Ok(Parts { text, nodes })
+            }
+            _ => Members::parse(text).and(Err("malformed JSON".to_owned())),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn is_empty(self) -> bool {
+        self.nodes.is_empty()
+    }
+
+    #[inline]
+    pub(crate) fn indexes(self) -> impl Iterator<Item = usize> {
+        let mut next = 0;
+        std::iter::from_fn(move || {
+            let index = next;
+            next += 1 + self.nodes.get(index)?.parts;
+            Some(index)
+        })
+    }
+
+    /// With its escapes.
+    #[inline]
+    pub(crate) fn written_key(self, index: usize) -> &'t [u8] {
+        &self.text.as_bytes()[self.nodes[index].key.clone()]
+    }
+
+    #[inline]
+    pub(crate) fn value(self, index: usize) -> Value<'r, 't> {
+        let node = &self.nodes[index];
+        Value {
+            raw: Raw::Json(&self.text[node.value.clone()]),
+            parts: Parts {
+                text: self.text,
+                nodes: &self.nodes[index + 1..][..node.parts],
+            },
+        }
+    }
+}

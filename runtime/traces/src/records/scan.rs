@@ -1,0 +1,230 @@
+//! Checks a JSON object and finds its keys and values, in one pass. It converts nothing.
+//!
+//! It accepts the same objects as [`Members`](super::members::Members), and leaves it to that slower parser to say what is wrong with
+//! any other text.
+
+use super::block::{BLOCK_BYTES, Block};
+use super::members::MAX_MEMBERS;
+use serde::de::IgnoredAny;
+use std::ops::Range;
+
+/// A member that is nested deeper gets no nodes for its parts. Nor does one that would take a record past [`MAX_MEMBERS`] nodes.
+const MAX_DEPTH: usize = 32;
+
+/// A member of an object, or an element of an array. The nodes of its parts follow it.
+#[derive(Clone)]
+pub(crate) struct Node {
+    /// Without its quotes.
+    pub(super) key: Range<usize>,
+    pub(super) value: Range<usize>,
+    /// The number of its parts, at any depth.
+    pub(super) parts: usize,
+}
+
+/// A valid object.
+pub(super) struct Object {
+    pub(super) length: usize,
+    /// The index of the node of its last member.
+    pub(super) last_member: Option<usize>,
+}
+
+/// Fills `nodes` with the parts of the object that `bytes` start with. The caller checks that they are UTF-8.
+pub(super) fn object(bytes: &[u8], nodes: &mut Vec<Node>) -> Option<Object> {
+    nodes.clear();
+    let mut scanner = Scanner {
+        bytes,
+        nodes,
+        members: 0,
+        last_member: None,
+    };
+    let (start, b'{') = scanner.token(0)? else {
+        return None;
+    };
+    Some(Object {
+        length: scanner.object(start, 0)?,
+        last_member: scanner.last_member,
+    })
+}
+
+/// Its functions take the offset at which something starts, and return the one after it.
+struct Scanner<'s> {
+    bytes: &'s [u8],
+    nodes: &'s mut Vec<Node>,
+    /// Those of the outermost object so far.
+    members: usize,
+    last_member: Option<usize>,
+}
+
+impl Scanner<'_> {
+    /// The next byte that is not white space, after its offset.
+    #[inline]
+    fn token(&self, mut at: usize) -> Option<(usize, u8)> {
+        loop {
+            let byte = *self.bytes.get(at)?;
+            if byte > b' ' || !matches!(byte, b' ' | b'\n' | b'\t' | b'\r') {
+                return Some((at, byte));
+            }
+            at += 1;
+        }
+    }
+
+    fn object(&mut self, start: usize, depth: usize) -> Option<usize> {
+        let mut next = self.token(start + 1)?;
+        if let (end, b'}') = next {
+            return Some(end + 1);
+        }
+        loop {
+            let (key_start, b'"') = next else {
+                return None;
+            };
+            let key_end = self.string(key_start, true)?;
+            let (colon, b':') = self.token(key_end)? else {
+                return None;
+            };
+            let end = self.part(key_start + 1..key_end - 1, colon + 1, depth)?;
+            match self.token(end)? {
+                (comma, b',') => next = self.token(comma + 1)?,
+                (end, b'}') => return Some(end + 1),
+                _ => return None,
+            }
+        }
+    }
+
+    fn array(&mut self, mut at: usize, depth: usize) -> Option<usize> {
+        if let (end, b']') = self.token(at + 1)? {
+            return Some(end + 1);
+        }
+        loop {
+            let end = self.part(0..0, at + 1, depth)?;
+            match self.token(end)? {
+                (comma, b',') => at = comma,
+                (end, b']') => return Some(end + 1),
+                _ => return None,
+            }
+        }
+    }
+
+    #[inline(always)]
+    fn part(&mut self, key: Range<usize>, at: usize, depth: usize) -> Option<usize> {
+        let index = self.nodes.len();
+        if depth == 0 {
+            self.members += 1;
+            self.last_member = Some(index);
+        }
+        if index >= MAX_MEMBERS && (depth > 0 || self.members > MAX_MEMBERS) {
+            return None;
+        }
+        let (start, first) = self.token(at)?;
+        let end = match first {
+            b'"' => self.string(start, false)?,
+            b'{' | b'[' => return self.container(key, start, depth),
+            b't' => self.word(start, b"true")?,
+            b'f' => self.word(start, b"false")?,
+            b'n' => self.word(start, b"null")?,
+            _ => self.number(start)?,
+        };
+        self.nodes.push(Node {
+            key,
+            value: start..end,
+            parts: 0,
+        });
+        Some(end)
+    }
+
+    fn container(&mut self, key: Range<usize>, start: usize, depth: usize) -> Option<usize> {
+        let index = self.nodes.len();
+        self.nodes.push(Node {
+            key,
+            value: start..start,
+            parts: 0,
+        });
+        let end = match self.bytes[start] {
+            _ if depth == MAX_DEPTH => None,
+            b'{' => self.object(start, depth + 1),
+            _ => self.array(start, depth + 1),
+        };
+        let end = match end {
+            None if depth == 0 => {
+                self.nodes.truncate(index + 1);
+                self.skip_value(start)?
+            }
+            end => end?,
+        };
+        self.nodes[index].value.end = end;
+        self.nodes[index].parts = self.nodes.len() - index - 1;
+        Some(end)
+    }
+
+    /// Takes a value of any size and depth.
+    #[cold]
+    fn skip_value(&self, start: usize) -> Option<usize> {
+        let parser = serde_json::Deserializer::from_slice(&self.bytes[start..]);
+        let mut values = parser.into_iter::<IgnoredAny>();
+        values.next()?.ok()?;
+        Some(start + values.byte_offset())
+    }
+
+    #[inline(always)]
+    fn string(&self, start: usize, is_key: bool) -> Option<usize> {
+        const LAST_CONTROL: u8 = 0x1f;
+        let mut at = start + 1;
+        let mut has_surrogates = false;
+        loop {
+            let block = Block::of(self.bytes.get(at..)?);
+            let stops = block.equal_to(b'"') | block.equal_to(b'\\') | block.at_most(LAST_CONTROL);
+            if stops == 0 {
+                at += BLOCK_BYTES;
+                continue;
+            }
+            at += stops.trailing_zeros() as usize;
+            if *self.bytes.get(at)? == b'"' {
+                break;
+            }
+            has_surrogates |= matches!(self.bytes[at..], [_, b'u', b'd' | b'D', ..]);
+            at += escape_length(&self.bytes[at..])?;
+        }
+        if is_key && has_surrogates {
+            // Any key may be read, so none may have half of a pair.
+            serde_json::from_slice::<String>(&self.bytes[start..=at]).ok()?;
+        }
+        Some(at + 1)
+    }
+
+    #[inline]
+    fn word<const LENGTH: usize>(&self, start: usize, word: &[u8; LENGTH]) -> Option<usize> {
+        (self.bytes[start..].first_chunk() == Some(word)).then_some(start + LENGTH)
+    }
+
+    #[inline]
+    fn number(&self, start: usize) -> Option<usize> {
+        let mut at = start + usize::from(self.bytes[start] == b'-');
+        at = match self.bytes.get(at)? {
+            b'0' => at + 1,
+            _ => self.digits(at)?,
+        };
+        if *self.bytes.get(at)? == b'.' {
+            at = self.digits(at + 1)?;
+        }
+        match self.bytes[at..] {
+            [b'e' | b'E', b'+' | b'-', ..] => self.digits(at + 2),
+            [b'e' | b'E', ..] => self.digits(at + 1),
+            _ => Some(at),
+        }
+    }
+
+    /// Takes at least one.
+    #[inline]
+    fn digits(&self, start: usize) -> Option<usize> {
+        let mut rest = self.bytes[start..].iter();
+        let count = rest.position(|byte| !byte.is_ascii_digit())?;
+        (count > 0).then_some(start + count)
+    }
+}
+
+fn escape_length(bytes: &[u8]) -> Option<usize> {
+    match bytes {
+        [b'\\', b'u', rest @ ..] if rest.get(..4)?.iter().all(u8::is_ascii_hexdigit) => Some(6),
+        [b'\\', escaped, ..] if br#""\/bfnrt"#.contains(escaped) => Some(2),
+        _ => None,
+    }
+}
