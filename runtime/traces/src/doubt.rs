@@ -52,6 +52,8 @@ causes! {
     DuplicateFile = "duplicate-file",
     /// A record is older than the one before it, and the program depends on the time.
     Late = "late",
+    /// A zone has moved a plain date to the day before, because it is read as a time.
+    MovedDate = "moved-date",
     /// The program reads `now`, but no input has a time.
     NoTime = "no-time",
     /// A timer is still set at the end.

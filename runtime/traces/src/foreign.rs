@@ -25,8 +25,17 @@ pub struct Options {
     /// The path to the array of records inside a JSON object.
     pub records: Option<String>,
     pub encoding: Option<&'static Encoding>,
+    /// Set if the files are plain text.
+    pub text: Option<Text>,
     pub table: TableOptions,
     pub fields: FieldOptions,
+}
+
+/// What a line of plain text holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Text {
+    Lines,
+    AccessLog,
 }
 
 #[derive(Clone, Default, Debug)]

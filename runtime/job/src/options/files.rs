@@ -3,7 +3,7 @@
 use super::words;
 use clap::{Args, ValueEnum};
 use pasc_console::exit::Failed;
-use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, find_message};
+use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, Text, find_message};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::spelling::numbers::Mark;
 use pasc_traces::spelling::times::{self, DateOrder};
@@ -60,6 +60,16 @@ pub enum Order {
     NewestFirst,
 }
 
+/// How to read a file of plain text.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum TextLayout {
+    /// Each line is a record with the column `text`
+    Lines,
+    /// The `combined` or `common` log of nginx and Apache
+    AccessLog,
+}
+
 // The values stay text, so that a snapshot can record them as they were given.
 #[derive(Args, Serialize, Clone, Default, PartialEq)]
 #[serde(rename_all = "kebab-case")]
@@ -83,6 +93,9 @@ pub struct FileArgs {
     /// Read the records from this array inside a JSON object, such as `data.items`
     #[arg(long, value_name = "PATH", help_heading = FILES)]
     pub records: Option<String>,
+    /// Read plain text [default: detect a table or JSON]
+    #[arg(long, value_enum, conflicts_with_all = ["records", "delimiter", "footer", "no_header", "short_rows"], help_heading = FILES)]
+    pub layout: Option<TextLayout>,
     /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
     #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
     pub delimiter: Option<String>,
@@ -308,6 +321,10 @@ impl FileArgs {
             records: self.records.clone(),
             malformed_as: self.malformed_as.clone(),
             encoding: encoding.transpose()?,
+            text: self.layout.map(|layout| match layout {
+                TextLayout::Lines => Text::Lines,
+                TextLayout::AccessLog => Text::AccessLog,
+            }),
             table: TableOptions {
                 delimiter: delimiter.transpose()?,
                 skipped_lines: self.skip_lines,

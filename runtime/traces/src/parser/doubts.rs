@@ -50,6 +50,8 @@ impl Parser<'_> {
         for (whose, rules) in self.processes.iter().zip(&self.rules) {
             self.doubts
                 .extend(rules.missing_fields(&whose.program.types, name, &envelope));
+            self.doubts
+                .extend(rules.moved_dates(&self.messages.clock, name));
         }
         if let Some(digest) = self.present.tally.borrow().digest() {
             let records = self.records - self.present.records_before;

@@ -34,7 +34,7 @@ pub(crate) struct Messages<'p> {
     /// Whether a field takes `@line` or the like, and whether one takes `@text`.
     takes_facts: bool,
     takes_text: bool,
-    clock: Column,
+    pub(crate) clock: Column,
     last_time: u64,
     first_ordinal: u64,
     count: u64,

@@ -5,6 +5,7 @@
 mod absent;
 pub(crate) mod malformed;
 pub(crate) mod messages;
+mod moved_dates;
 pub(crate) mod provenance;
 
 use crate::records::members::{Member, Raw, both_match, follow, position};
@@ -76,6 +77,8 @@ pub(crate) struct Column {
     pub(crate) defaults: Cell<u64>,
     mark: Cell<Option<Mark>>,
     order: Cell<Option<DateOrder>>,
+    /// The first plain date of the present file that its zone has moved to the day before.
+    moved_date: RefCell<Option<String>>,
 }
 
 impl Rules {
@@ -335,7 +338,12 @@ impl Column {
 
     pub(crate) fn micros(&self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
         match times::time(text, &self.spelling) {
-            Ok(time) if agrees(&self.order, time.order) => return Ok(time.micros),
+            Ok(time) if agrees(&self.order, time.order) => {
+                if time.is_moved {
+                    self.note_moved_date(text);
+                }
+                return Ok(time.micros);
+            }
             Ok(_) => return Err(Unreadable::MixedOrders),
             Err(Unreadable::NotTime) => {}
             Err(why) => return Err(why),

@@ -3,12 +3,14 @@
 //! A reader depends only on its input and its own state, so two instances can run side by side. None waits for a byte after the record
 //! that it returns.
 
+mod access_log;
 mod block;
 mod cells;
 mod charset;
 mod events;
 mod footer;
 mod header;
+mod lines;
 #[doc(hidden)]
 pub(crate) mod members;
 pub(crate) mod objects;
@@ -29,6 +31,7 @@ use crate::stream::Stream;
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
 use events::Events;
+use lines::Lines;
 use members::{Member, Members, Raw};
 use std::io::{self, BufRead};
 use table::Table;
@@ -55,7 +58,7 @@ enum Checks {
     Declared,
 }
 
-/// Finds the records of one file, which is a table or JSON.
+/// Finds the records of one file, which is a table, JSON or plain text.
 pub struct Records {
     pub(crate) stream: Stream,
     format: Format,
@@ -64,6 +67,7 @@ pub struct Records {
 enum Format {
     Table(Box<Table>),
     Events(Box<Events>),
+    Lines(Box<Lines>),
 }
 
 impl Records {
@@ -99,7 +103,9 @@ impl Records {
         } else {
             Checks::Unseen
         };
-        let format = if options.table.delimiter.is_none()
+        let format = if let Some(kind) = options.text {
+            Format::Lines(Lines::new(name, window, kind, options).into())
+        } else if options.table.delimiter.is_none()
             && is_json(name, &mut window, input).map_err(unreadable)?
         {
             Format::Events(Events::new(name, window, options.records.as_deref(), checks).into())
@@ -114,6 +120,7 @@ impl Records {
         match &mut self.format {
             Format::Table(table) => table.read(&mut self.stream.input, take),
             Format::Events(events) => events.read(&mut self.stream.input, take),
+            Format::Lines(lines) => lines.read(&mut self.stream.input, take),
         }
     }
 
@@ -122,6 +129,7 @@ impl Records {
         match &mut self.format {
             Format::Table(table) => table.malformed.take(),
             Format::Events(events) => events.malformed.take(),
+            Format::Lines(lines) => lines.malformed.take(),
         }
     }
 
@@ -130,6 +138,7 @@ impl Records {
         match &self.format {
             Format::Table(table) => matches!(table.checks, Checks::Seen),
             Format::Events(events) => matches!(events.checks, Checks::Seen),
+            Format::Lines(_) => false,
         }
     }
 
@@ -144,14 +153,14 @@ impl Records {
     pub(crate) fn doubt_at_start(&self) -> Option<Doubt> {
         match &self.format {
             Format::Table(table) => table.doubt_at_start(),
-            Format::Events(_) => None,
+            Format::Events(_) | Format::Lines(_) => None,
         }
     }
 
     pub(crate) fn doubts_at_end(&self) -> Vec<Doubt> {
         match &self.format {
             Format::Table(table) => table.doubts_at_end(),
-            Format::Events(_) => Vec::new(),
+            Format::Events(_) | Format::Lines(_) => Vec::new(),
         }
     }
 
@@ -165,13 +174,15 @@ impl Records {
         match &self.format {
             Format::Table(table) => table.line,
             Format::Events(events) => events.objects.line(),
+            Format::Lines(lines) => lines.line,
         }
     }
 
-    /// The layout of a table, and the names of its columns.
+    /// The layout of a table, and the names of its columns. Plain text counts as a table with fixed names.
     pub fn table(&self) -> Option<(Layout, &[String])> {
         match &self.format {
             Format::Table(table) => Some((table.layout, table.own_names())),
+            Format::Lines(lines) => Some((Layout::default(), &lines.names)),
             Format::Events(_) => None,
         }
     }
@@ -180,14 +191,23 @@ impl Records {
     pub fn header(&self) -> Option<&str> {
         match &self.format {
             Format::Table(table) => Some(table.without_check(table.header.as_deref()?)),
-            Format::Events(_) => None,
+            Format::Events(_) | Format::Lines(_) => None,
         }
+    }
+
+    /// The row of a table that the last read has refused.
+    pub fn refused_row(&self) -> Option<&str> {
+        let Format::Table(table) = &self.format else {
+            return None;
+        };
+        str::from_utf8(&table.malformed.as_ref()?.text).ok()
     }
 
     /// Lines for people about what was detected and skipped so far.
     pub fn notes(&self) -> Vec<String> {
         match &self.format {
             Format::Table(table) => table.notes(),
+            Format::Lines(lines) => lines.notes(),
             Format::Events(_) => Vec::new(),
         }
     }
