@@ -1,43 +1,44 @@
-//! Writes a program for the shape of a file's records, and works out the options that it needs to read them.
+//! Writes a program for the shape of a file's records.
 
 use super::names;
 use super::shape::{Object, Shape};
-use super::values::{Evidence, Values, Verdict};
-use crate::cli::files::FileArgs;
+use super::values::{Values, Verdict, WhyText};
 use indexmap::IndexMap;
 use pasc_traces::foreign::FieldOptions;
 use pasc_traces::spelling::cited;
 use pasc_traces::spelling::names::alike;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 /// Further objects stay JSON text, so that a program keeps within the language's limits on declarations and on the size of a type.
 const MAX_RECORDS: usize = 600;
 const MAX_MESSAGE_FIELDS: usize = 1200;
 
-/// The types of `std.decimal`.
-pub(super) const IMPORTED: [&str; 2] = ["Decimal", "Rounding"];
+/// The types of `std.date` and `std.decimal`.
+pub(super) const IMPORTED: [&str; 3] = ["Date", "Decimal", "Rounding"];
 
 /// A field that has no parts.
-struct Leaf<'s> {
-    record: String,
-    field: String,
-    values: &'s Values,
-    verdict: Verdict,
+pub(super) struct Leaf<'s> {
+    pub(super) record: String,
+    pub(super) field: String,
+    pub(super) values: &'s Values,
+    /// Whether every object of its record has a value for it.
+    pub(super) is_always_there: bool,
+    pub(super) verdict: Verdict,
 }
 
 pub(super) struct Declarations<'s> {
-    given: &'s FieldOptions,
-    evidence: Evidence,
+    pub(super) given: &'s FieldOptions,
+    has_decimal_commas: bool,
     type_names: BTreeSet<String>,
-    messages: Vec<(String, String)>,
+    pub(super) messages: Vec<(String, String)>,
     /// The name of each record, by its fields and their options. Objects of the same shape share one.
-    records: IndexMap<(String, String), String>,
+    pub(super) records: IndexMap<(String, String), String>,
     /// The fields of the present message so far, at any depth.
     message_fields: usize,
-    leaves: Vec<Leaf<'s>>,
+    pub(super) leaves: Vec<Leaf<'s>>,
     /// The values for `--column`: the record, the field and the column.
-    columns: Vec<[String; 3]>,
-    pub(super) warnings: Vec<String>,
+    pub(super) columns: Vec<[String; 3]>,
+    warnings: Vec<String>,
 }
 
 impl<'s> Declarations<'s> {
@@ -45,22 +46,23 @@ impl<'s> Declarations<'s> {
         messages: &'s IndexMap<String, Object>,
         given: &'s FieldOptions,
     ) -> Declarations<'s> {
-        let mut evidence = Evidence::default();
-        for leaf in Declarations::with(messages, given, Evidence::default()).leaves {
-            evidence.marks.extend(leaf.verdict.decimal_mark);
-            evidence.orders.extend(leaf.verdict.date_order);
+        let first = Declarations::with(messages, given, false);
+        let has_comma = |leaf: &Leaf| leaf.verdict.decimal_mark == Some("comma");
+        if first.leaves.iter().any(has_comma) {
+            Declarations::with(messages, given, true)
+        } else {
+            first
         }
-        Declarations::with(messages, given, evidence)
     }
 
     fn with(
         messages: &'s IndexMap<String, Object>,
         given: &'s FieldOptions,
-        evidence: Evidence,
+        has_decimal_commas: bool,
     ) -> Declarations<'s> {
         let mut declarations = Declarations {
             given,
-            evidence,
+            has_decimal_commas,
             type_names: messages
                 .keys()
                 .cloned()
@@ -133,30 +135,27 @@ impl<'s> Declarations<'s> {
         let ty = match (&shape.object, &shape.element) {
             (Some(object), None) if has_only_parts => self.object(record, field, object),
             (None, Some(element)) if has_only_parts => {
-                format!("list<{}>", self.type_of(record, field, element, false))
+                let first_leaf = self.leaves.len();
+                let element = self.type_of(record, field, element, false);
+                for leaf in &mut self.leaves[first_leaf..] {
+                    leaf.is_always_there = false;
+                }
+                format!("list<{element}>")
             }
             (object, element) => {
                 let is_mixed = object.is_some() || element.is_some() || shape.is_too_deep;
                 let verdict = if is_mixed {
-                    Verdict {
-                        ty: "text",
-                        ..Verdict::default()
-                    }
+                    Verdict::of_type("text")
                 } else {
-                    shape.values.verdict(field, &self.evidence)
+                    shape.values.verdict(field, self.has_decimal_commas)
                 };
-                if let Some((value, option)) = &verdict.doubt {
-                    self.warnings.push(format!(
-                        "warning: `{record}.{field}` is `text`, because {} can be read in two ways; to convert it, delete the project and create it again with {option}",
-                        cited(value)
-                    ));
-                }
                 is_optional = verdict.is_optional;
                 let ty = verdict.ty.to_owned();
                 self.leaves.push(Leaf {
                     record: record.to_owned(),
                     field: field.to_owned(),
                     values: &shape.values,
+                    is_always_there: !(is_optional || can_be_absent || shape.has_null),
                     verdict,
                 });
                 ty
@@ -194,6 +193,7 @@ impl<'s> Declarations<'s> {
             (
                 leaf.verdict.decimal_mark,
                 leaf.verdict.date_order,
+                leaf.verdict.date_format,
                 leaf.verdict.symbol,
                 &leaf.values.nulls,
             )
@@ -217,78 +217,30 @@ impl<'s> Declarations<'s> {
         shared
     }
 
-    /// A field as an option names it.
-    fn path(&self, record: &str, field: &str) -> String {
-        if self.messages.len() + self.records.len() == 1 {
-            field.to_owned()
-        } else {
-            format!("{record}.{field}")
-        }
-    }
-
-    /// Adds the options that the declarations need. An option names its fields only if it could be wrong for others.
-    pub(super) fn add_options(&self, args: &mut FileArgs) {
-        let for_field =
-            |leaf: &Leaf, value: &str| format!("{}={value}", self.path(&leaf.record, &leaf.field));
-        let values = |of: fn(&Verdict) -> Option<&'static str>, must_name: bool| {
-            let needed = Vec::from_iter(
-                self.leaves
-                    .iter()
-                    .filter_map(|leaf| Some((leaf, of(&leaf.verdict)?))),
-            );
-            match needed.first() {
-                Some((_, first))
-                    if !must_name && needed.iter().all(|(_, value)| value == first) =>
-                {
-                    vec![(*first).to_owned()]
-                }
-                _ => needed
-                    .iter()
-                    .map(|(leaf, value)| for_field(leaf, value))
-                    .collect(),
-            }
-        };
-        if self
-            .leaves
-            .iter()
-            .any(|leaf| leaf.verdict.decimal_mark.is_some() && leaf.values.needs_mark())
-        {
-            args.decimal_mark
-                .extend(values(|verdict| verdict.decimal_mark, false));
-        }
-        let has_other_dates = self
-            .leaves
-            .iter()
-            .any(|leaf| leaf.verdict.ty == "duration" && leaf.verdict.date_order.is_none());
-        args.date_order
-            .extend(values(|verdict| verdict.date_order, has_other_dates));
-        args.symbol.extend(values(|verdict| verdict.symbol, false));
-        let mut holders = BTreeMap::<&str, Vec<&Leaf>>::new();
+    /// Says what is left out, and why each field that is mostly numbers or dates stays text.
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut notes = self.warnings.clone();
+        let mut codes = Vec::new();
         for leaf in &self.leaves {
-            leaf.values
-                .nulls
-                .iter()
-                .for_each(|null| holders.entry(null).or_default().push(leaf));
+            let name = format!("`{}.{}`", leaf.record, leaf.field);
+            match &leaf.verdict.why_text {
+                Some(WhyText::Obstacle(why)) => {
+                    notes.push(format!("warning: {name} is `text`, because {why}"))
+                }
+                Some(WhyText::Code(why)) => {
+                    notes.push(format!("note: {name} is `text`, because {why}"))
+                }
+                Some(WhyText::Name) => codes.push(name),
+                None => {}
+            }
         }
-        for (null, leaves) in holders {
-            let typed = Vec::from_iter(
-                leaves
-                    .iter()
-                    .filter(|leaf| leaf.verdict.ty != "text")
-                    .map(|leaf| for_field(leaf, null)),
-            );
-            args.null
-                .extend(if typed.len() == leaves.len() && self.records.is_empty() {
-                    vec![null.to_owned()]
-                } else {
-                    typed
-                });
+        if !codes.is_empty() {
+            notes.push(format!(
+                "note: `text`, because the name suggests a code: {}",
+                codes.join(", ")
+            ));
         }
-        args.column.extend(
-            self.columns
-                .iter()
-                .map(|[record, field, source]| format!("{}={source}", self.path(record, field))),
-        );
+        notes
     }
 
     /// The program. Its handlers count the records, and reply with each, so that a run shows how every value was read.
@@ -297,9 +249,12 @@ impl<'s> Declarations<'s> {
             "//! Reads files like {}. Delete the fields that you do not need: a run skips them.\n\n",
             cited(file)
         );
-        if self.leaves.iter().any(|leaf| leaf.verdict.ty == "Decimal") {
-            source += "use std.decimal\n\n";
+        for (ty, module) in [("Date", "date"), ("Decimal", "decimal")] {
+            if self.leaves.iter().any(|leaf| leaf.verdict.ty == ty) {
+                source += &format!("use std.{module}\n");
+            }
         }
+        source.push('\n');
         for (name, fields) in &self.messages {
             source += &format!("message {name} {{\n{fields}}}\n\n");
         }

@@ -3,224 +3,186 @@
 //! A run never guesses, so the choices that need the whole file are made here, and written down as types and options. The result is
 //! checked by reading the whole file again as a run would.
 
+mod contents;
 mod declare;
+mod footer;
+mod layout;
 mod names;
+mod numbers;
+mod order;
+mod settings;
 mod shape;
+mod times;
 mod values;
 
-use crate::cli::files::{DELIMITERS, FileArgs};
+pub use contents::COPIED_RECORDS;
+
+use crate::cli::files::FileArgs;
+use contents::Contents;
 use declare::Declarations;
-use indexmap::IndexMap;
+use layout::Detected;
 use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;
-use pasc_job::feed::{self, skippable};
+use pasc_job::feed::{Feed, skippable};
+use pasc_job::file::keys;
 use pasc_job::job::Job;
 use pasc_job::options::{JobArgs, words};
 use pasc_job::plan::Plan;
 use pasc_job::replay::Replay;
 use pasc_job::world::start_machines;
-use pasc_traces::Problem;
-use pasc_traces::foreign::{self, Found, Member, Members, Options, Raw, Records, Stream};
-use pasc_traces::spelling::names::alike;
+use pasc_lang::SourceFile;
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::foreign::{Options, Records, Stream};
+use pasc_traces::spelling::cited;
+use pasc_traces::{Files, Parser, Problem, Step};
 use pasc_vm::Program;
-use shape::{Object, Survey};
-use std::path::{Path, PathBuf};
+use std::collections::BTreeMap;
+use std::path::Path;
 
-/// How many records the project's trace gets.
-const COPIED_RECORDS: usize = 5;
-/// The most messages that `--type-field` declares.
-const MAX_MESSAGES: usize = 100;
-
-pub struct Sample {
-    path: PathBuf,
-    skips_malformed: bool,
-    /// The options that read the file, and also its copy.
-    pub args: FileArgs,
-    pub source: String,
-    /// The name and text of the copy.
-    pub trace: (String, String),
-    pub copied: usize,
-    pub records: u64,
-    pub notes: Vec<String>,
+/// What the user has asked for.
+pub struct Request<'a> {
+    pub path: &'a Path,
+    pub skips_malformed: bool,
+    /// The name of the program's file.
+    pub program: &'a str,
 }
 
-impl Sample {
-    /// Reads the whole file.
-    pub fn of(path: &Path, given: &FileArgs, skips_malformed: bool) -> Result<Sample, Failed> {
+pub struct Sample {
+    /// The options that read the file, and also its copy.
+    options: JobArgs,
+    pub source: String,
+    pub program: Program,
+    /// The name and text of the copy.
+    pub trace: (String, String),
+    pub records: u64,
+    /// The lines above a header that a run finds by itself.
+    pub title_lines: u64,
+    pub notes: Vec<String>,
+    /// The first of each cause.
+    doubts: BTreeMap<Cause, String>,
+}
+
+impl Request<'_> {
+    /// Reads the whole file, several times.
+    pub fn sample(&self, given: &FileArgs) -> Result<Sample, Failed> {
+        let path = self.path;
         if path.as_os_str() == "-" || path.metadata().is_ok_and(|found| !found.is_file()) {
             return Err(Failed::usage(
                 "`--sample` reads its file more than once, so it must be a regular file",
             ));
         }
-        let mut sample = Sample {
-            path: path.to_owned(),
-            skips_malformed,
-            args: given.clone(),
-            source: String::new(),
-            trace: Default::default(),
-            copied: 0,
-            records: 0,
-            notes: Vec::new(),
-        };
-        sample.find_layout()?;
-        let options = sample.args.options()?;
-        let messages = sample.survey(&options)?;
-        let declarations = Declarations::of(&messages, &options.fields);
-        declarations.add_options(&mut sample.args);
-        let source = declarations.source(&path.file_name().unwrap_or_default().to_string_lossy());
-        sample.source = pasc_lang::format(&pasc_lang::SourceFile::new("sample", source.as_str()))
-            .unwrap_or(source);
-        sample.notes.extend(declarations.warnings);
+        let mut args = given.clone();
+        let detected = layout::find(path, &mut args)?;
+        let mut contents = self.read(&args)?;
+        if let Some(remarks) = contents.remarks.take() {
+            args.footer = Some(remarks.footer);
+            if self.read(&args)?.records != contents.records {
+                return Err(skippable(remarks.problem, None));
+            }
+        }
+        let mut sample = self.fit(&contents, &args)?;
+        if given.footer.is_none() && sample.doubts.contains_key(&Cause::TotalsRow) {
+            sample = self.without_totals(&contents, &args).unwrap_or(sample);
+        }
+        sample.explain(&detected, given);
         Ok(sample)
     }
 
-    fn open(&self, options: &Options) -> Result<Records, Failed> {
-        let name = self.path.display().to_string();
-        let stream = pasc_traces::intake::open(&self.path)
-            .and_then(|file| Stream::new(file, options.encoding));
-        Ok(Records::open(
-            &name,
-            stream.map_err(|error| Failed::read(&name, &error))?,
+    fn read(&self, args: &FileArgs) -> Result<Contents, Failed> {
+        Contents::read(self.path, &args.options()?, self.skips_malformed)
+    }
+
+    /// `None` unless a footer can leave out the last row alone, and that row is the line of totals.
+    fn without_totals(&self, whole: &Contents, args: &FileArgs) -> Option<Sample> {
+        let mut args = args.clone();
+        args.footer = Some(whole.rows.totals()?);
+        let contents = self.read(&args).ok()?;
+        let sample = self.fit(&contents, &args).ok()?;
+        let is_solved =
+            contents.records + 1 == whole.records && !sample.doubts.contains_key(&Cause::TotalsRow);
+        is_solved.then_some(sample)
+    }
+
+    /// Writes a program for the contents, and checks it.
+    fn fit(&self, contents: &Contents, args: &FileArgs) -> Result<Sample, Failed> {
+        let given = args.options()?;
+        let declarations = Declarations::of(&contents.messages, &given.fields);
+        let mut options = JobArgs::default();
+        options.recorded.schedule.skip_malformed = self.skips_malformed;
+        options.recorded.files = args.clone();
+        declarations.add_options(&mut options.recorded.files);
+        declarations.add_time(&mut options.recorded.files);
+        let source =
+            declarations.source(&self.path.file_name().unwrap_or_default().to_string_lossy());
+        let source =
+            pasc_lang::format(&SourceFile::new("sample", source.as_str())).unwrap_or(source);
+        let program = crate::commands::new::compile(self.program, &source)?;
+        let job = Job::of_options(
+            Some(self.program.into()),
+            vec![self.path.to_owned()],
+            options.clone(),
+        );
+        let programs = [program.clone()];
+        let plan = Plan::new(&job, &programs, ModeName::Lockstep, None)?;
+        let mut sample = Sample {
             options,
-            None,
-        )?)
-    }
-
-    /// Names the message, and notices a table without a header, or an object that only wraps the records.
-    fn find_layout(&mut self) -> Result<(), Failed> {
-        let mut records = self.open(&self.args.options()?)?;
-        let args = &mut self.args;
-        if args.type_field.is_none() {
-            let usual = if records.table().is_some() {
-                "Row"
-            } else {
-                "Event"
-            };
-            let name = args.message.get_or_insert_with(|| usual.to_owned());
-            if !name.starts_with(|first: char| first.is_ascii_alphabetic()) {
-                return Err(Failed::usage(format!(
-                    "`--as`: expected a name such as `Payment`, found `{name}`"
-                )));
-            }
-            if !name.starts_with(char::is_uppercase)
-                || !name.bytes().all(|byte| byte.is_ascii_alphanumeric())
-            {
-                *name = names::capitalised(name);
-            }
-        }
-        if let Some((layout, _)) = records.table() {
-            if layout.starts_with_data && !args.no_header && args.skip_lines.is_none() {
-                args.no_header = true;
-                args.skip_lines = Some(layout.skipped_lines).filter(|count| *count > 0);
-                self.notes.push(
-                    "note: the table seems to have no header, so its fields are numbered; if it has one, delete the project and create it again with `--skip-lines COUNT`, the number of lines above that header".to_owned()
-                );
-            }
-            let delimiter = DELIMITERS
-                .iter()
-                .find(|(_, byte)| Some(*byte) == layout.delimiter);
-            if let Some((name, _)) = delimiter.filter(|_| args.no_header) {
-                args.delimiter = Some((*name).to_owned());
-            }
-        } else if args.records.is_none()
-            && let Ok(Some(array)) = records.read(|found| main_array(found.members, 0))
-            && matches!(records.read(|_| ()), Ok(None))
-        {
-            args.records = array;
-        }
-        Ok(())
-    }
-
-    /// The shape of each message. It also makes the short copy.
-    fn survey(&mut self, options: &Options) -> Result<IndexMap<String, Object>, Failed> {
-        let mut records = self.open(options)?;
-        let mut survey = Survey::new(&options.fields);
-        let mut messages = IndexMap::new();
-        let mut first = Vec::new();
-        let mut progress = Progress::of("record");
-        loop {
-            let read = records.read(|found| {
-                add(&mut survey, &mut messages, options, &found)?;
-                if first.len() < COPIED_RECORDS {
-                    first.push(String::from_utf8_lossy(found.text).into_owned());
-                }
-                Ok(())
-            });
-            let located = |text: String| {
-                Problem::Malformed(format!(
-                    "{}:{}: {text}",
-                    self.path.display(),
-                    records.line()
-                ))
-            };
-            match read.and_then(|added| added.transpose().map_err(located)) {
-                Ok(Some(())) => self.records += 1,
-                Ok(None) => break,
-                // The check of the whole file reports these.
-                Err(Problem::Malformed(_)) if self.skips_malformed => {}
-                Err(problem) => return Err(skippable(problem, None)),
-            }
-            progress.step();
-        }
-        if messages.is_empty() {
-            return Err(Failed::file(
-                self.path.display(),
-                "it has no records from which to work out a message",
-            ));
-        }
-        self.copied = first.len();
-        self.trace = copy(&records, options, &first);
-        Ok(messages)
-    }
-
-    fn options(&self) -> JobArgs {
-        let mut args = JobArgs::default();
-        args.recorded.schedule.skip_malformed = self.skips_malformed;
-        args.recorded.files = self.args.clone();
-        args
-    }
-
-    /// The options that a run needs, each as one argument.
-    pub fn words(&self) -> Vec<String> {
-        words::of(&self.options())
-    }
-
-    /// Checks that the program reads the whole file, and can handle the records of the copy.
-    pub fn check(&mut self, name: &str, program: &Program) -> Result<(), Failed> {
-        let job = Job::of_options(Some(name.into()), vec![self.path.clone()], self.options());
-        let plan = Plan::new(
-            &job,
-            std::slice::from_ref(program),
-            ModeName::Lockstep,
-            None,
-        )?;
-        let mut whole = feed::Records::open(&plan.reading, plan.subjects[0].whose())?;
-        let mut progress = Progress::of("record");
-        let mut records = 0;
-        while whole.read_or_skip(self.skips_malformed)?.is_some() {
-            records += 1;
-            progress.step();
-        }
-        let remarks = whole.feed().remarks();
-        if records + remarks.unhandled != self.records && !self.skips_malformed {
+            source,
+            program,
+            trace: contents.trace.clone(),
+            records: 0,
+            title_lines: 0,
+            notes: Vec::new(),
+            doubts: BTreeMap::new(),
+        };
+        let unhandled = self.check_file(&plan, &mut sample)?;
+        if sample.records + unhandled != contents.records && !self.skips_malformed {
             return Err(Failed::file(
                 self.path.display(),
                 "it is unclear where the table starts; give `--skip-lines COUNT` and `--delimiter`",
             ));
         }
-        self.records = records;
-        self.notes.splice(..0, remarks.lines);
+        self.check_copy(&plan, sample.trace.1.clone())?;
+        sample.notes.extend(declarations.notes());
+        Ok(sample)
+    }
 
-        let text = self.trace.1.clone();
+    /// Reads the whole file as the job will. Returns the number of records whose type has no message.
+    fn check_file(&self, plan: &Plan, sample: &mut Sample) -> Result<u64, Failed> {
+        let files = Files::new(
+            [self.path.to_owned()],
+            plan.reading.sources[0].options.clone(),
+        );
+        let mut parser = Parser::open(files, plan.processes())?;
+        let mut progress = Progress::of("record");
+        loop {
+            let step = parser.step();
+            while let Some(Doubt { cause, text, .. }) = parser.take_doubt() {
+                sample.doubts.entry(cause).or_insert(text);
+            }
+            match step {
+                Ok(Step::Record(..)) => sample.records += 1,
+                Ok(Step::Skipped) => {}
+                Ok(Step::End) => break,
+                Err(Problem::Malformed(text)) if self.skips_malformed => {
+                    sample.doubts.entry(Cause::Malformed).or_insert(text);
+                }
+                Err(problem) => return Err(skippable(problem, Some(&parser))),
+            }
+            progress.step();
+        }
+        let remarks = parser.remarks();
+        sample.notes = remarks.lines;
+        Ok(remarks.unhandled)
+    }
+
+    /// Checks that the program can handle the records of the copy.
+    fn check_copy(&self, plan: &Plan, text: String) -> Result<(), Failed> {
         let open: pasc_traces::intake::Opener =
             std::rc::Rc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
-        let mut copy = Replay::new(
-            &plan,
-            feed::Feed::open(&plan.reading, plan.processes(), open)?,
-        );
-        let mut machines = start_machines(&plan, None)?;
+        let mut copy = Replay::new(plan, Feed::open(&plan.reading, plan.processes(), open)?);
+        let mut machines = start_machines(plan, None)?;
         while let Some(process) = copy.advance()? {
             let handled = copy.run(machines[process].as_mut())?;
             if !matches!(handled, Outcome::Done(_)) {
@@ -234,105 +196,44 @@ impl Sample {
     }
 }
 
-/// Adds a record to the shape of its message.
-fn add(
-    survey: &mut Survey,
-    messages: &mut IndexMap<String, Object>,
-    options: &Options,
-    found: &Found,
-) -> Result<(), String> {
-    let written = match &options.type_field {
-        Some(field) => foreign::named(found.members, "--type-field", field)?.1,
-        None => options.message.as_deref().unwrap_or_default().into(),
-    };
-    let index = match messages.keys().position(|name| alike(name, &written)) {
-        Some(index) => index,
-        None => {
-            let name = options
-                .message
-                .clone()
-                .unwrap_or_else(|| names::capitalised(&written));
-            // A run reports the types that get no message.
-            if messages.len() == MAX_MESSAGES
-                || !name.starts_with(char::is_alphabetic)
-                || !alike(&name, &written)
-            {
-                return Ok(());
-            }
-            let name = if declare::IMPORTED.contains(&&*name) {
-                name + "_"
-            } else {
-                name
-            };
-            messages.insert_full(name, Object::default()).0
-        }
-    };
-    let Some(field) = &options.body_field else {
-        return survey.add_record(&mut messages[index], found.members, 0);
-    };
-    let (_, body) = foreign::named(found.members, "--body-field", field)?;
-    survey.add_record(&mut messages[index], &Members::parse(&body)?.0, 0)
-}
+impl Sample {
+    /// The options that a run needs, each as one argument.
+    pub fn words(&self) -> Vec<String> {
+        words::of(&self.options)
+    }
 
-/// The path to an array of objects that makes up nearly all of an object, or half of it under a usual name.
-fn main_array(members: &[Member], depth: usize) -> Option<String> {
-    const MAX_DEPTH: usize = 3;
-    const USUAL_NAMES: [&str; 6] = ["data", "results", "records", "rows", "events", "features"];
-    let texts = members.iter().map(|member| match member.value {
-        Raw::Json(text) | Raw::Cell { text, .. } => (&*member.name, text),
-    });
-    let tenths = |name: &str, text: &str| {
-        if USUAL_NAMES.contains(&name) && text.starts_with('[') {
-            5
-        } else {
-            9
+    /// Adds notes about the choices that change which records run, or in which order.
+    fn explain(&mut self, detected: &Detected, given: &FileArgs) {
+        self.title_lines = detected.title_lines;
+        let args = &self.options.recorded.files;
+        if detected.lacks_header {
+            self.notes.push("note: the table seems to have no header, so its fields are numbered; if it has one, delete the project and create it again with `--skip-lines COUNT`, the number of lines above that header".to_owned());
         }
-    };
-    let total: usize = texts.clone().map(|(_, text)| text.len()).sum();
-    let (name, text) = texts.into_iter().find(|(name, text)| {
-        10 * text.len() >= tenths(name, text) * total && !name.contains('.')
-    })?;
-    match text.strip_prefix('[') {
-        Some(elements) => elements
-            .trim_start()
-            .starts_with('{')
-            .then(|| name.to_owned()),
-        None if depth < MAX_DEPTH => Some(format!(
-            "{name}.{}",
-            main_array(&Members::parse(text).ok()?.0, depth + 1)?
-        )),
-        None => None,
+        if let (None, Some(footer)) = (&given.footer, &args.footer) {
+            self.notes.push(format!("note: the lines from {} on seem to be totals or remarks, so the job leaves them out; see `footer` in pasc.toml", cited(footer)));
+        }
+        if given.order.is_none() && args.order.is_some() {
+            self.notes.push("note: the records are not in the order of their times, so the job sorts them; see `order` in pasc.toml".to_owned());
+        }
+        for (cause, text) in &self.doubts {
+            let text = keys::respell(text);
+            self.notes.push(match cause {
+                Cause::Malformed => {
+                    format!("warning: the job skips malformed records; the first is {text}")
+                }
+                _ => format!(
+                    "warning: `pasc run` will fail with the doubt `{}`: {text}",
+                    cause.name()
+                ),
+            });
+        }
     }
 }
 
-/// The name and text of a file with these records, which the same options read. It leaves out the title, which often names a person.
-fn copy(records: &Records, options: &Options, first: &[String]) -> (String, String) {
-    // A byte order mark overrides `--encoding`.
-    let mut text = String::from(if options.encoding.is_some() {
-        "\u{feff}"
-    } else {
-        ""
-    });
-    text += &"\n".repeat(options.table.skipped_lines.unwrap_or(0) as usize);
-    if let Some((layout, _)) = records.table() {
-        let lines = records
-            .header()
-            .into_iter()
-            .chain(first.iter().map(String::as_str));
-        text.extend(lines.flat_map(|line| [line, "\n"]));
-        let name = if layout.delimiter == Some(b'\t') {
-            "trace.tsv"
-        } else {
-            "trace.csv"
-        };
-        return (name.to_owned(), text);
-    }
-    let mut json = format!(
-        "[\n{}\n]",
-        Vec::from_iter(first.iter().map(|record| foreign::minified(record))).join(",\n")
-    );
-    for key in options.records.iter().flat_map(|path| path.rsplit('.')) {
-        json = format!("{{{}: {json}}}", serde_json::Value::from(key));
-    }
-    ("trace.json".to_owned(), text + &json + "\n")
+fn open(path: &Path, options: &Options) -> Result<Records, Failed> {
+    let name = path.display().to_string();
+    let stream =
+        pasc_traces::intake::open(path).and_then(|file| Stream::new(file, options.encoding));
+    let stream = stream.map_err(|error| Failed::read(&name, &error))?;
+    Ok(Records::open(&name, stream, options, None)?)
 }

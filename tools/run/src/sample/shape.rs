@@ -1,9 +1,9 @@
 //! The shape that all records of a file share: their fields, at any depth, and what each field has held.
 
 use super::names;
-use super::values::Values;
+use super::values::{Value, Values};
 use indexmap::IndexMap;
-use pasc_traces::foreign::{FieldOptions, Member, Members, Raw};
+use pasc_traces::foreign::{Member, Members, Options, Raw};
 use pasc_traces::spelling::{Setting, Spelling};
 use serde_json::value::RawValue;
 
@@ -11,6 +11,9 @@ use serde_json::value::RawValue;
 const MAX_DEPTH: usize = 12;
 /// The most fields that are tracked in all. It bounds the memory, whatever keys a file has.
 const MAX_SHAPES: usize = 20_000;
+
+/// The fields of plain text that are not `text`.
+const LOG_VALUES: [&str; 3] = ["time", "status", "bytes"];
 
 /// The values at one place of the records.
 pub(super) struct Shape {
@@ -34,13 +37,19 @@ pub(super) struct Object {
 }
 
 pub(super) struct Survey<'o> {
-    options: &'o FieldOptions,
+    options: &'o Options,
     shapes: usize,
+    /// The line on which the present record starts.
+    pub(super) line: u64,
 }
 
 impl<'o> Survey<'o> {
-    pub(super) fn new(options: &'o FieldOptions) -> Survey<'o> {
-        Survey { options, shapes: 0 }
+    pub(super) fn new(options: &'o Options) -> Survey<'o> {
+        Survey {
+            options,
+            shapes: 0,
+            line: 0,
+        }
     }
 
     pub(super) fn add_record(
@@ -94,17 +103,17 @@ impl<'o> Survey<'o> {
 
     fn shape(&mut self, column: &str) -> Shape {
         self.shapes += 1;
-        let field =
-            names::given(self.options, column, None).unwrap_or_else(|| names::field(column));
+        let field = names::given(&self.options.fields, column, None)
+            .unwrap_or_else(|| names::field(column));
         let is_field = |name: &str| name.rsplit('.').next() == Some(&field);
-        let settings = &self.options.settings;
+        let settings = &self.options.fields.settings;
         let has_own_unit = settings.iter().any(|(name, setting)| {
             matches!(setting, Setting::UnitNanos(_)) && name.as_deref().is_some_and(is_field)
         });
         Shape {
             count: 0,
             has_null: false,
-            values: Values::new(Spelling::of_field(settings, is_field), has_own_unit),
+            values: Values::new(&field, Spelling::of_field(settings, is_field), has_own_unit),
             object: None,
             element: None,
             is_too_deep: false,
@@ -135,7 +144,13 @@ impl<'o> Survey<'o> {
                     self.add(element, name, Raw::Json(json.get()), depth + 1)?;
                 }
             }
-            _ => shape.values.add(raw, &raw.text()?),
+            // In the next log, a user or a query will not be a number.
+            _ if self.options.text.is_some() && !LOG_VALUES.contains(&name) => {}
+            _ => shape.values.add(Value {
+                raw,
+                text: raw.text()?.trim(),
+                line: self.line,
+            }),
         }
         shape.count += 1;
         Ok(())

@@ -3,9 +3,11 @@
 //! The folder is complete or not there, and replaces nothing. The templates lie beside this file; `NAME` and
 //! `PORT` in them are replaced.
 
+mod explained;
+
 use crate::cli::files::FileArgs;
 use crate::cli::run::{SavedTrace, relative};
-use crate::sample::Sample;
+use crate::sample::{COPIED_RECORDS, Request};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, count_grouped, quoted, say};
@@ -27,7 +29,7 @@ pub struct NewArgs {
     /// Create a service that runs on three nodes, with a cluster file
     #[arg(long)]
     replicated: bool,
-    /// Declare a message that fits every record of this CSV, TSV or JSON file, and copy its first records as a trace
+    /// Declare a message that fits every record of this CSV, TSV, JSON or log file, and copy its first records as a trace
     #[arg(long, value_name = "FILE", conflicts_with = "replicated")]
     sample: Option<PathBuf>,
     /// With `--sample`: skip malformed records with a warning, instead of stopping
@@ -171,6 +173,7 @@ fn from_template(name: &str, folder: &Path, is_replicated: bool) -> Result<Proje
             "trace.jsonl",
             "trace.jsonl",
             &[],
+            0,
         ));
     }
     Ok(Project {
@@ -182,10 +185,13 @@ fn from_template(name: &str, folder: &Path, is_replicated: bool) -> Result<Proje
 }
 
 fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Failed> {
-    let mut sample = Sample::of(path, &args.files, args.skip_malformed)?;
     let file = format!("{name}.pasc");
-    let program = compile(&file, &sample.source)?;
-    sample.check(&file, &program)?;
+    let request = Request {
+        path,
+        skips_malformed: args.skip_malformed,
+        program: &file,
+    };
+    let sample = request.sample(&args.files)?;
     sample.notes.iter().for_each(say);
     let (trace, _) = &sample.trace;
     let readme = include_str!("sample.md")
@@ -197,12 +203,19 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
             "Its declarations fit {} of {}.\nCopied {} into {trace} and expected.jsonl; check both for private data before you commit them. ",
             count_grouped(sample.records, "record"),
             path.display(),
-            count(sample.copied, "record")
+            count(COPIED_RECORDS.min(sample.records as usize), "record")
         ),
         trace: Some((trace.clone(), sample.words())),
         files: vec![
-            job_file(name, "records", &whole, trace, &sample.words()),
-            listing_of(&file, &program),
+            job_file(
+                name,
+                "records",
+                &whole,
+                trace,
+                &sample.words(),
+                sample.title_lines,
+            ),
+            listing_of(&file, &sample.program),
             (file, sample.source),
             sample.trace,
             ("README.md".to_owned(), readme),
@@ -218,6 +231,7 @@ fn job_file(
     file: &str,
     trace: &str,
     options: &[String],
+    title_lines: u64,
 ) -> (String, String) {
     let reading = words::among::<FileArgs>(options);
     let text = format!(
@@ -226,13 +240,13 @@ fn job_file(
         options = keys::lines(&words::missing(options, &reading)),
         input = input,
         file = keys::quoted(file),
-        reading = keys::lines(&reading),
+        reading = explained::lines(&reading, title_lines),
         trace = keys::quoted(trace),
     );
     (file::NAME.to_owned(), text)
 }
 
-fn compile(file: &str, text: &str) -> Result<Program, Failed> {
+pub(crate) fn compile(file: &str, text: &str) -> Result<Program, Failed> {
     let compiled = crate::load::compiled(
         Path::new(file),
         SourceFile::new(file, text),

@@ -1,0 +1,184 @@
+//! Reads a whole sample without a program: the shape of its messages, a copy of its first records, and remarks below its table.
+
+use super::footer::{self, Rows};
+use super::shape::{Object, Survey};
+use super::{declare, names, open};
+use indexmap::IndexMap;
+use pasc_console::exit::Failed;
+use pasc_console::progress::Progress;
+use pasc_job::feed::skippable;
+use pasc_traces::Problem;
+use pasc_traces::foreign::{self, Found, Members, Options, Records};
+use pasc_traces::spelling::names::alike;
+use std::path::Path;
+
+/// How many records the project's trace gets.
+pub const COPIED_RECORDS: usize = 5;
+/// The most messages that `--type-field` declares.
+const MAX_MESSAGES: usize = 100;
+
+#[derive(Default)]
+pub(super) struct Contents {
+    pub(super) messages: IndexMap<String, Object>,
+    pub(super) records: u64,
+    /// The name and text of the copy.
+    pub(super) trace: (String, String),
+    pub(super) rows: Rows,
+    pub(super) remarks: Option<Remarks>,
+}
+
+/// The lines at the end of a table that are no rows.
+pub(super) struct Remarks {
+    pub(super) footer: String,
+    pub(super) line: u64,
+    /// About that line, in case the footer does not work.
+    pub(super) problem: Problem,
+}
+
+impl Contents {
+    pub(super) fn read(
+        path: &Path,
+        options: &Options,
+        skips_malformed: bool,
+    ) -> Result<Contents, Failed> {
+        let mut records = open(path, options)?;
+        let mut survey = Survey::new(options);
+        let mut contents = Contents::default();
+        let mut first = Vec::new();
+        let mut progress = Progress::of("record");
+        loop {
+            let read = records.read(|found| {
+                add(&mut survey, &mut contents.messages, options, &found)?;
+                contents.rows.add(&found);
+                if first.len() < COPIED_RECORDS {
+                    first.push(String::from_utf8_lossy(found.text).into_owned());
+                }
+                Ok(())
+            });
+            let located = |text: String| {
+                Problem::Malformed(format!("{}:{}: {text}", path.display(), records.line()))
+            };
+            match read.and_then(|added| added.transpose().map_err(located)) {
+                Ok(Some(())) => match contents.remarks.take() {
+                    Some(remarks) => return Err(skippable(remarks.problem, None)),
+                    None => contents.records += 1,
+                },
+                Ok(None) => break,
+                // The check of the whole file reports these.
+                Err(Problem::Malformed(_)) if skips_malformed => {}
+                Err(problem) => contents.take_as_remark(problem, &records, options)?,
+            }
+            progress.step();
+        }
+        if contents.messages.is_empty() {
+            return Err(Failed::file(
+                path.display(),
+                "it has no records from which to work out a message",
+            ));
+        }
+        contents.trace = copy(&records, options, &first);
+        Ok(contents)
+    }
+
+    fn take_as_remark(
+        &mut self,
+        problem: Problem,
+        records: &Records,
+        options: &Options,
+    ) -> Result<(), Failed> {
+        let line = records.line();
+        let may_be_remark =
+            matches!(problem, Problem::Malformed(_)) && options.table.footer.is_none();
+        let row = records.refused_row().filter(|_| may_be_remark);
+        let footer = row.and_then(|row| self.rows.remark(row, line));
+        // A line that starts with a number is more likely a damaged row.
+        self.remarks = Some(match (self.remarks.take(), footer) {
+            (Some(remarks), Some(_)) if line < remarks.line + footer::MAX_LINES => remarks,
+            (Some(remarks), _) => return Err(skippable(remarks.problem, None)),
+            (None, Some(footer)) => Remarks {
+                footer,
+                line,
+                problem,
+            },
+            (None, None) => return Err(skippable(problem, None)),
+        });
+        Ok(())
+    }
+}
+
+/// Adds a record to the shape of its message.
+fn add(
+    survey: &mut Survey,
+    messages: &mut IndexMap<String, Object>,
+    options: &Options,
+    found: &Found,
+) -> Result<(), String> {
+    survey.line = found.line;
+    let written = match &options.type_field {
+        Some(field) => foreign::named(found.members, "--type-field", field)?.1,
+        None => options.message.as_deref().unwrap_or_default().into(),
+    };
+    let index = match messages.keys().position(|name| alike(name, &written)) {
+        Some(index) => index,
+        None => {
+            let name = options
+                .message
+                .clone()
+                .unwrap_or_else(|| names::capitalised(&written));
+            // A run reports the types that get no message.
+            if messages.len() == MAX_MESSAGES
+                || !name.starts_with(char::is_alphabetic)
+                || !alike(&name, &written)
+            {
+                return Ok(());
+            }
+            let name = if declare::IMPORTED.contains(&&*name) {
+                name + "_"
+            } else {
+                name
+            };
+            messages.insert_full(name, Object::default()).0
+        }
+    };
+    let Some(field) = &options.body_field else {
+        return survey.add_record(&mut messages[index], found.members, 0);
+    };
+    let (_, body) = foreign::named(found.members, "--body-field", field)?;
+    survey.add_record(&mut messages[index], &Members::parse(&body)?.0, 0)
+}
+
+/// The name and text of a file with these records, which the same options read. It leaves out the title, which often names a person.
+fn copy(records: &Records, options: &Options, first: &[String]) -> (String, String) {
+    // A byte order mark overrides `--encoding`.
+    let mut text = String::from(if options.encoding.is_some() {
+        "\u{feff}"
+    } else {
+        ""
+    });
+    text += &"\n".repeat(options.table.skipped_lines.unwrap_or(0) as usize);
+    if options.text.is_some() {
+        text.extend(first.iter().flat_map(|line| [line, "\n"]));
+        return ("trace.txt".to_owned(), text);
+    }
+    if let Some((layout, _)) = records.table() {
+        let lines = records
+            .header()
+            .into_iter()
+            .chain(first.iter().map(String::as_str));
+        text.extend(lines.flat_map(|line| [line, "\n"]));
+        let name = if layout.delimiter == Some(b'\t') {
+            "trace.tsv"
+        } else {
+            "trace.csv"
+        };
+        return (name.to_owned(), text);
+    }
+    let mut json = format!(
+        "[\n{}\n]",
+        Vec::from_iter(first.iter().map(|record| foreign::minified(record))).join(",\n")
+    );
+    for key in options.records.iter().flat_map(|path| path.rsplit('.')) {
+        json = format!("{{{}: {json}}}", serde_json::Value::from(key));
+    }
+    ("trace.json".to_owned(), text + &json + "\n")
+}

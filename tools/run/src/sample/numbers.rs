@@ -1,0 +1,213 @@
+//! Finds out whether a field holds numbers, of which type, and with which decimal mark and symbol.
+
+use super::values::{Example, Reading, Value, Verdict, WhyText};
+use crate::cli::files::MARKS;
+use pasc_traces::spelling::numbers::{Mark, Number};
+use pasc_traces::spelling::{Spelling, Unreadable};
+
+const CURRENCIES: [&str; 15] = [
+    "$", "€", "£", "¥", "₹", "US$", "CA$", "A$", "R$", "zł", "kr", "CHF", "EUR", "GBP", "USD",
+];
+const MARK_OPTION: &str = "`--decimal-mark point` or `comma`";
+
+/// The numeric types, from the narrowest.
+#[derive(Clone, Copy)]
+struct Fits {
+    int: bool,
+    decimal: bool,
+    float: bool,
+}
+
+pub(super) struct Numbers {
+    given: Spelling,
+    readings: Vec<Reading<Fits>>,
+    /// The values that look like a number in some spelling.
+    pub(super) similar: u64,
+    /// The value that has ruled out the last reading.
+    misfit: Option<Example>,
+    /// The first value that needs `--decimal-mark`.
+    unclear: Option<Example>,
+    /// The first value such as `1.250`, whose point a run trusts only because of the kind of file.
+    trusted: Option<Example>,
+    shows_mark: bool,
+    symbol: Option<&'static str>,
+}
+
+impl Numbers {
+    pub(super) fn new(given: Spelling) -> Numbers {
+        let marks = MARKS[..2]
+            .iter()
+            .filter(|(_, mark)| given.decimal_mark.is_none_or(|own| own == *mark));
+        let readings = marks.map(|&(name, mark)| Reading {
+            spelling: Spelling {
+                decimal_mark: Some(mark),
+                ..given.clone()
+            },
+            name,
+            found: Fits {
+                int: true,
+                decimal: true,
+                float: true,
+            },
+        });
+        Numbers {
+            readings: readings.collect(),
+            given,
+            similar: 0,
+            misfit: None,
+            unclear: None,
+            trusted: None,
+            shows_mark: false,
+            symbol: None,
+        }
+    }
+
+    pub(super) fn add(&mut self, value: Value) {
+        if !self.readings.is_empty() {
+            self.find_symbol(value.text);
+            self.try_readings(value);
+        }
+        if self.readings.is_empty() {
+            value.keep(&mut self.misfit);
+        }
+        if !self.readings.is_empty() || resembles_number(value.text) {
+            self.similar += 1;
+        }
+    }
+
+    fn find_symbol(&mut self, text: &str) {
+        if self.given.symbol.is_some() {
+            return;
+        }
+        let unit = unit_of(text);
+        self.symbol = CURRENCIES.into_iter().find(|symbol| Some(*symbol) == unit);
+        if let Some(symbol) = self.symbol {
+            let spellings = self
+                .readings
+                .iter_mut()
+                .map(|reading| &mut reading.spelling);
+            for spelling in spellings.chain([&mut self.given]) {
+                spelling.symbol = Some(symbol.to_owned());
+            }
+        }
+    }
+
+    fn try_readings(&mut self, value: Value) {
+        let Value { raw, text, .. } = value;
+        let parse = |spelling: &Spelling| {
+            if raw.is_text() {
+                Number::parse(text, spelling, false)
+            } else {
+                Number::plain(text)
+            }
+        };
+        let trusts =
+            |spelling| raw.trusts_point(false) && Number::parse(text, spelling, true).is_ok();
+        match parse(&self.given) {
+            Ok(number) => self.shows_mark |= raw.is_text() && number.mark.is_some(),
+            Err(_) if trusts(&self.given) => {
+                self.shows_mark = true;
+                value.keep(&mut self.trusted);
+            }
+            Err(_) => value.keep(&mut self.unclear),
+        }
+        self.readings.retain_mut(|reading| {
+            let number = parse(&reading.spelling);
+            number.is_ok_and(|number| !is_code(text, &number) && reading.found.narrow(&number))
+        });
+    }
+
+    pub(super) fn verdict(&self, has_decimal_commas: bool) -> Verdict {
+        let reading = match (&self.readings[..], &self.unclear, &self.trusted) {
+            ([], ..) => return self.explain_misfit(),
+            ([_, _], Some(number), _) => {
+                return Verdict::blocked(number, "can be read in two ways", Some(MARK_OPTION));
+            }
+            ([_, _], _, Some(number)) if has_decimal_commas => {
+                let problem = "can be read in two ways, and other numbers have a decimal comma";
+                return Verdict::blocked(number, problem, Some(MARK_OPTION));
+            }
+            ([reading, ..], ..) => reading,
+        };
+        let ty = match reading.found {
+            Fits { int: true, .. } if self.symbol.is_none() || !reading.found.decimal => "int",
+            Fits { decimal: true, .. } => "Decimal",
+            _ => "float",
+        };
+        let has_mark = self.shows_mark || self.unclear.is_some();
+        Verdict {
+            symbol: self.symbol,
+            decimal_mark: (self.given.decimal_mark.is_none() && has_mark).then_some(reading.name),
+            ..Verdict::of_type(ty)
+        }
+    }
+
+    fn explain_misfit(&self) -> Verdict {
+        let Some(misfit) = &self.misfit else {
+            return Verdict::of_type("text");
+        };
+        let text = &misfit.text;
+        let looks_like_code =
+            |number: Number| is_code(text, &number) || number.int() == Err(Unreadable::TooLarge);
+        if Number::parse(text, &self.given, true).is_ok_and(looks_like_code) {
+            Verdict::text(WhyText::Code(format!("{misfit} looks like a code")))
+        } else if self.given.symbol.is_none() && unit_of(text).is_some() {
+            Verdict::blocked(misfit, "has a unit", Some("`--symbol TEXT`"))
+        } else {
+            Verdict::misfit(misfit, "numbers")
+        }
+    }
+
+    /// Whether a run needs `--decimal-mark` for this field, or may need it for the next file of this kind.
+    pub(super) fn needs_mark(&self) -> bool {
+        let has_comma =
+            |reading: &Reading<Fits>| reading.spelling.decimal_mark == Some(Mark::Comma);
+        self.unclear.is_some() || self.readings.iter().all(has_comma)
+    }
+}
+
+impl Fits {
+    /// Returns whether a type is left.
+    fn narrow(&mut self, number: &Number) -> bool {
+        self.int &= number.is_written_whole() && number.int().is_ok();
+        self.decimal &= number.decimal().is_ok();
+        self.float &= !number.is_written_whole() && number.float().is_ok()
+            || number.int().is_ok_and(|int| int.unsigned_abs() < 1 << 53);
+        self.int || self.decimal || self.float
+    }
+}
+
+/// What stands beside the digits of `-$5`, `12%` or `20 kg`, but not of a code such as `C85`.
+fn unit_of(text: &str) -> Option<&str> {
+    const MAX_CHARS: usize = 3;
+    let is_numeric =
+        |char: char| char.is_ascii_digit() || char.is_whitespace() || "+-−.,'()".contains(char);
+    let unit = text.trim_matches(is_numeric);
+    let is_sign = unit.contains(['$', '€', '£', '¥', '₹', '%']);
+    let is_word = text.contains(char::is_whitespace)
+        && unit.chars().all(char::is_alphabetic)
+        && (text.ends_with(unit) || CURRENCIES.contains(&unit));
+    let has_digits = text.contains(|char: char| char.is_ascii_digit());
+    let is_short = (1..=MAX_CHARS).contains(&unit.chars().count());
+    (has_digits && is_short && (is_sign || is_word)).then_some(unit)
+}
+
+fn resembles_number(text: &str) -> bool {
+    let spelling = Spelling {
+        symbol: unit_of(text).map(str::to_owned),
+        ..Spelling::default()
+    };
+    Number::parse(text, &spelling, true).err() != Some(Unreadable::NotNumber)
+}
+
+/// Whether reading a text as a number would drop something, as from `007`, `+4930123456`, `555 123 456` or `12e45`.
+fn is_code(text: &str, number: &Number) -> bool {
+    let is_padded = matches!(text.as_bytes(), [b'0', b'0'..=b'9', ..]);
+    let is_phone = text.len() > 7
+        && (text.starts_with('+') || text.contains(' ') && number.has_groups())
+        && unit_of(text).is_none();
+    let is_hexadecimal =
+        text.contains(['e', 'E']) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
+    let is_address = text.matches('.').count() == 3 && !text.contains(',');
+    (is_padded || is_phone) && number.mark.is_none() || is_hexadecimal || is_address
+}
