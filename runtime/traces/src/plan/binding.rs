@@ -129,7 +129,7 @@ impl Binding {
     /// Takes the next record. Returns false if it certainly has only wanted names that an earlier one had.
     #[inline]
     pub(super) fn bind(&mut self, fields: &Fields, clash: &Clash) -> bool {
-        if self.has_header && matches!(fields, Fields::Row(_)) {
+        if self.has_header && fields.has_header() {
             return false;
         }
         self.bind_anew(fields, clash)
@@ -138,7 +138,7 @@ impl Binding {
     fn bind_anew(&mut self, fields: &Fields, clash: &Clash) -> bool {
         self.slots.fill(Slot::default());
         self.is_contested = false;
-        self.has_header = matches!(fields, Fields::Row(_));
+        self.has_header = fields.has_header();
         match fields {
             Fields::Object(parts) if self.learns => self.bind_keys(*parts),
             _ => self.bind_names(fields),

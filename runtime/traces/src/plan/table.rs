@@ -97,8 +97,7 @@ impl Table {
         clash: &'b Clash,
     ) -> Result<Bound<'b, 'r, 't>, String> {
         self.was_used.set(true);
-        self.has_rows
-            .update(|had| had || fields.columns().is_some());
+        self.has_rows.update(|had| had || fields.has_header());
         let mut binding = self.binding.borrow_mut();
         if binding.bind(fields, clash) {
             for (index, column) in self.columns.iter().enumerate() {

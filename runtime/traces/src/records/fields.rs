@@ -9,11 +9,15 @@ use std::ops::Range;
 #[derive(Clone, Copy)]
 pub(crate) enum Fields<'r, 't> {
     Row(Row<'t>),
+    /// The parts of a line of plain text.
+    Line {
+        names: &'t [String],
+        cells: &'r [&'t str],
+    },
     Object(Parts<'r, 't>),
     Listed(&'r [Member<'t>]),
 }
 
-/// All rows of a file have the same names.
 #[derive(Clone, Copy)]
 pub(crate) struct Row<'t> {
     pub(super) names: &'t [String],
@@ -57,6 +61,10 @@ impl<'r, 't> Fields<'r, 't> {
                     .map_or("", |cell| &row.text[cell.clone()]),
                 between_commas: row.between_commas,
             }),
+            Fields::Line { cells, .. } => Value::from(Raw::Cell {
+                text: cells[index],
+                between_commas: false,
+            }),
             Fields::Object(parts) => parts.value(index),
             Fields::Listed(members) => members[index].value.into(),
         }
@@ -64,7 +72,9 @@ impl<'r, 't> Fields<'r, 't> {
 
     pub(crate) fn name(&self, index: usize) -> Cow<'t, str> {
         match self {
-            Fields::Row(row) => Cow::Borrowed(&row.names[index]),
+            Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => {
+                Cow::Borrowed(&names[index])
+            }
             Fields::Object(parts) => {
                 let key = &parts.nodes[index].key;
                 let quoted = Raw::Json(&parts.text[key.start - 1..=key.end]);
@@ -77,17 +87,25 @@ impl<'r, 't> Fields<'r, 't> {
 
     pub(crate) fn indexes(&self) -> impl Iterator<Item = usize> {
         let (count, parts) = match self {
-            Fields::Row(row) => (row.names.len(), Parts::default()),
+            Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => {
+                (names.len(), Parts::default())
+            }
             Fields::Object(parts) => (0, *parts),
             Fields::Listed(members) => (members.len(), Parts::default()),
         };
         (0..count).chain(parts.indexes())
     }
 
+    /// Whether all records of its file have the same names.
+    #[inline]
+    pub(crate) fn has_header(&self) -> bool {
+        matches!(self, Fields::Row(_) | Fields::Line { .. })
+    }
+
     /// The number of columns, if this is a row of a table.
     pub(crate) fn columns(&self) -> Option<usize> {
         match self {
-            Fields::Row(row) => Some(row.names.len()),
+            Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => Some(names.len()),
             Fields::Listed(members @ [first, ..]) if matches!(first.value, Raw::Cell { .. }) => {
                 Some(members.len())
             }
