@@ -50,6 +50,14 @@ causes! {
     AmbiguousName = "ambiguous-name",
     /// An input has the same file or content twice.
     DuplicateFile = "duplicate-file",
+    /// The state has a file's content under another name.
+    CopiedFile = "copied-file",
+    /// The state has other content under a file's name.
+    ChangedFile = "changed-file",
+    /// A file is one that the state has, with more records.
+    GrownFile = "grown-file",
+    /// The state has all files already.
+    NothingNew = "nothing-new",
     /// A record is older than the one before it, and the program depends on the time.
     Late = "late",
     /// A zone has moved a plain date to the day before, because it is read as a time.
