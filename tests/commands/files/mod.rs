@@ -8,7 +8,9 @@ mod pipes;
 mod provenance;
 mod samples;
 mod service;
+mod text;
 mod values;
+mod zones;
 
 use crate::common::{Ran, assert_has, command, file, folder};
 use flate2::write::GzEncoder;

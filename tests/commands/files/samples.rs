@@ -33,7 +33,7 @@ fn the_declarations_fit_the_whole_table() {
         "no: text",
         "grosse: Decimal",
         "amount: Decimal",
-        "day: duration",
+        "day: Date",
         "count: option<int>",
         "if_: bool",
         "x: text",
@@ -78,8 +78,103 @@ fn what_the_whole_file_leaves_unclear_stays_text() {
         "sample_settled",
         table,
         "--date-order mdy --decimal-mark point --column sum=2",
-        &["column_1: duration", "sum: Decimal"],
+        &["column_1: Date", "sum: Decimal"],
     );
+}
+
+/// What `pasc new` says about a file, and the project.
+#[track_caller]
+fn explained(name: &str, file: &str, sample: &str) -> (String, Desk) {
+    let desk = Desk::new(name, "");
+    desk.write(file, sample);
+    let said = desk.must(&format!("new rows --sample {file}")).err;
+    (said, Desk(desk.0.join("rows")))
+}
+
+#[test]
+fn the_job_file_has_the_layout_the_order_and_the_footer() {
+    let statement = "Statement\n\nBooked;Payee;\"Amount\n(USD)\"
+12.03.2030.;Total Garage;- $40.00\n09.03.2030.;Baker;- $2.50\n01.03.2030.;Office;+ $1,000.00
+Total;;$957.50\n\nPrinted on 1 April 2030\n";
+    let (said, project) = explained("sample_statement", "march.csv", statement);
+    assert_has(&said, "the lines from `Total;` on");
+    for setting in [
+        "delimiter = \"semicolon\"",
+        "footer = \"Total;\"",
+        "time-field = \"booked\"",
+        "order = \"newest-first\"",
+        "skip-lines = 2",
+    ] {
+        assert_has(&project.text("pasc.toml"), setting);
+    }
+    assert_eq!(
+        project.must("run --output csv").out,
+        "booked,payee,amount_usd\n2030-03-01,Office,1000\n2030-03-09,Baker,-2.5\n2030-03-12,Total Garage,-40\n"
+    );
+    project.must("test");
+}
+
+#[test]
+fn a_footer_never_takes_records_with_it() {
+    let table = "payee,n,amount\na,1,5\nb,7,6\nTotal,,11\nc,2,4\n";
+    let (said, project) = explained("sample_subtotal", "sums.csv", table);
+    assert_has(&said, "`totals-row`");
+    assert_eq!(project.pasc("run").code, 1);
+
+    let desk = Desk::new("sample_cut_off", "");
+    desk.write("sample", "name,amount\nann,1\nbob,2\ncy");
+    assert_eq!(desk.pasc("new rows --sample sample").code, 5);
+}
+
+#[test]
+fn a_column_that_stays_text_names_the_value() {
+    let table = "paid,amount,weight,item,slot,branch
+2030-01-05,4.50,2 kg,17,2030-01-05 08:00-09:00,11-15-22
+pending,1.25,3 kg,18,2030-01-05 09:00-10:00,11-15-22
+2030-01-07,3.10 CR,1 kg,019,2030-01-05 10:00-11:00,11-15-22\n";
+    let (said, _) = explained("sample_reasons", "rows.csv", table);
+    for (field, value) in [
+        ("paid", "`pending` in line 3"),
+        ("amount", "`3.10 CR` in line 4"),
+        ("weight", "`2 kg` in line 2"),
+        ("item", "`019` in line 4"),
+        ("slot", "`2030-01-05 08:00-09:00` in line 2"),
+        ("branch", "`11-15-22` in line 2"),
+    ] {
+        assert_has(&said, &format!("`Row.{field}` is `text`, because {value}"));
+    }
+}
+
+#[test]
+fn another_column_raises_a_doubt_but_never_settles_one() {
+    let table = "booked;due;net;gross\n25/01/2030;02/03/2030;2,5;1.250\n";
+    let fields = ["booked: Date", "due: text", "net: Decimal", "gross: text"];
+    project("sample_neighbours", table, "", &fields);
+    let table = "count,price\n4.000,\"7,25\"\n";
+    project("sample_thousands", table, "", &["count: text"]);
+}
+
+#[test]
+fn dates_and_times_around_1970_stay_what_they_are() {
+    let table = "day,trade_date,at\n1970-03-01,19691231,1970-03-01T08:00:00Z\n";
+    let (_, project) = explained("sample_1970", "old.csv", table);
+    assert_eq!(
+        project.must("run").out,
+        "{\"day\": \"1970-03-01\", \"trade_date\": \"1969-12-31\", \"at\": \"1970-03-01T08:00:00Z\"}\n"
+    );
+    project.must("test");
+}
+
+#[test]
+fn logs_are_recognised() {
+    let request = "192.0.2.7 - 42 [31/Jan/2030:08:00:00 +0100] \"GET /a HTTP/1.1\" 200 5 \"-\" \"a, b\"\n";
+    let fields = ["user: text", "time: duration", "status: int"];
+    let project = project("sample_access_log", &request.repeat(2), "", &fields);
+    assert_eq!(project.must("run").out.lines().count(), 2);
+
+    let log = "08:00:00,120 started\n08:00:01,500 stopped\n";
+    let (_, project) = explained("sample_lines", "app.log", log);
+    assert_has(&project.must("run").out, "{\"text\": \"08:00:00,120 started\"}");
 }
 
 #[test]

@@ -10,7 +10,7 @@ use chrono::{DateTime, Datelike, Month, NaiveDate, NaiveTime, SecondsFormat, Tim
 
 const SECOND: i64 = 1_000_000;
 /// Unless an option decides, a longer duration is written as a time.
-const YEAR: u64 = 366 * 86_400 * SECOND as u64;
+pub const YEAR: u64 = 366 * 86_400 * SECOND as u64;
 /// As in POSIX, the years 69 to 99 are in the 20th century.
 const FIRST_SHORT_YEAR: u32 = 69;
 

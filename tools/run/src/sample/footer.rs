@@ -29,7 +29,7 @@ impl Rows {
     pub(super) fn remark(&self, row: &str, line: u64) -> Option<String> {
         let words = leading_words(row)?;
         let is_total = words
-            .split(' ')
+            .split(is_padding)
             .any(|word| word.eq_ignore_ascii_case("total"));
         let is_apart = line > self.next_line || !self.has_word_first || is_total;
         (self.next_line > 0 && is_apart).then(|| words.to_owned())
@@ -50,12 +50,14 @@ fn is_padding(char: char) -> bool {
     ",;|\t\" ".contains(char)
 }
 
-/// It stops before any number, so that it also fits the next file.
+/// It stops before any number, so that it also fits the next file. The end of the cell tells `Total;` from `Total Energies`.
 fn leading_words(row: &str) -> Option<&str> {
     let start = row.trim_start_matches(is_padding);
-    let mut parts = start.split(|char: char| !char.is_alphabetic() && char != ' ');
-    parts
-        .next()
-        .map(str::trim_end)
-        .filter(|words| !words.is_empty())
+    let rest = start.trim_start_matches(|char: char| char.is_alphabetic() || char == ' ');
+    let words = start.strip_suffix(rest).filter(|words| !words.is_empty())?;
+    Some(if rest.starts_with(is_padding) {
+        &start[..=words.len()]
+    } else {
+        words.trim_end()
+    })
 }

@@ -28,6 +28,8 @@ use pasc_host::trace::Outcome;
 use pasc_job::feed::{Feed, skippable};
 use pasc_job::file::keys;
 use pasc_job::job::Job;
+use pasc_job::options::files::Order;
+use pasc_job::options::printing::DurationForm;
 use pasc_job::options::{JobArgs, words};
 use pasc_job::plan::Plan;
 use pasc_job::replay::Replay;
@@ -145,6 +147,9 @@ impl Request<'_> {
         }
         self.check_copy(&plan, sample.trace.1.clone())?;
         sample.notes.extend(declarations.notes());
+        if declarations.has_times_near_1970() {
+            sample.options.print.durations = Some(DurationForm::Time);
+        }
         Ok(sample)
     }
 
@@ -202,6 +207,11 @@ impl Sample {
         words::of(&self.options)
     }
 
+    /// Those of the options that a snapshot records.
+    pub fn recorded_words(&self) -> Vec<String> {
+        words::of(&self.options.recorded)
+    }
+
     /// Adds notes about the choices that change which records run, or in which order.
     fn explain(&mut self, detected: &Detected, given: &FileArgs) {
         self.title_lines = detected.title_lines;
@@ -212,8 +222,12 @@ impl Sample {
         if let (None, Some(footer)) = (&given.footer, &args.footer) {
             self.notes.push(format!("note: the lines from {} on seem to be totals or remarks, so the job leaves them out; see `footer` in pasc.toml", cited(footer)));
         }
-        if given.order.is_none() && args.order.is_some() {
-            self.notes.push("note: the records are not in the order of their times, so the job sorts them; see `order` in pasc.toml".to_owned());
+        if let (None, Some(order)) = (given.order, args.order) {
+            let finding = match order {
+                Order::NewestFirst => "the newest record comes first, so the job reverses the file",
+                Order::Time => "a few records are out of order, so the job sorts them by time",
+            };
+            self.notes.push(format!("note: {finding}; see `order` in pasc.toml"));
         }
         for (cause, text) in &self.doubts {
             let text = keys::respell(text);

@@ -1,6 +1,7 @@
 //! Finds out whether the times of a field rise or fall from record to record.
 
 use pasc_job::options::files::Order;
+use pasc_traces::spelling::times;
 
 #[derive(Clone, Copy, Default)]
 pub(super) struct Steps {
@@ -8,6 +9,8 @@ pub(super) struct Steps {
     rises: u64,
     falls: u64,
     starts_before_1970: bool,
+    /// Whether a time would be printed as a length, such as `90d`.
+    pub(super) is_near_1970: bool,
 }
 
 /// How the records of a file follow a field's times.
@@ -20,6 +23,7 @@ pub(super) enum Trend {
 impl Steps {
     pub(super) fn add(&mut self, micros: i64) {
         self.starts_before_1970 |= micros < 0;
+        self.is_near_1970 |= micros.unsigned_abs() <= times::YEAR;
         let last = self.last_micros.replace(micros).unwrap_or(micros);
         self.rises += u64::from(micros > last);
         self.falls += u64::from(micros < last);

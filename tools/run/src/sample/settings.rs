@@ -85,6 +85,12 @@ impl Declarations<'_> {
         );
     }
 
+    pub(super) fn has_times_near_1970(&self) -> bool {
+        let verdicts = self.leaves.iter().map(|leaf| &leaf.verdict);
+        let mut times = verdicts.filter(|verdict| verdict.ty == "duration");
+        times.any(|verdict| verdict.steps.is_some_and(|steps| steps.is_near_1970))
+    }
+
     /// Takes `now` from the first field whose times rise or fall with the records, and puts the records in its order.
     pub(super) fn add_time(&self, args: &mut FileArgs) {
         if args.order.is_some() || args.type_field.is_some() || args.body_field.is_some() {

@@ -205,7 +205,7 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
             path.display(),
             count(COPIED_RECORDS.min(sample.records as usize), "record")
         ),
-        trace: Some((trace.clone(), sample.words())),
+        trace: Some((trace.clone(), sample.recorded_words())),
         files: vec![
             job_file(
                 name,
