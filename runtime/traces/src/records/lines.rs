@@ -1,14 +1,14 @@
 //! The records of plain text: one for each line.
 
 use super::charset::Charset;
-use super::{Found, Member, Raw, access_log};
+use super::fields::Fields;
+use super::{Scanned, access_log};
 use crate::bytes::window::Window;
 use crate::foreign::{Options, Text};
 use crate::plan::malformed::Malformed;
 use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
-use smallvec::SmallVec;
 use std::io::BufRead;
 
 pub(super) struct Lines {
@@ -49,27 +49,23 @@ impl Lines {
     pub(super) fn read<T>(
         &mut self,
         input: &mut impl BufRead,
-        take: impl FnOnce(Found) -> T,
+        take: impl FnOnce(&Scanned) -> T,
     ) -> Result<Option<T>, Problem> {
         if !self.next_line(input).map_err(Problem::Broken)? {
             return Ok(None);
         }
-        let cells = match self.kind {
-            Text::Lines => SmallVec::<[&str; 16]>::from_slice(&[&self.text]),
+        let cells: &[&str] = match self.kind {
+            Text::Lines => &[&self.text],
             Text::AccessLog => match access_log::split(&self.text) {
-                Ok(cells) => SmallVec::from_slice(&cells),
+                Ok(cells) => &{ cells },
                 Err(expected) => return Err(self.refuse(expected)),
             },
         };
-        let members = self.names.iter().zip(cells).map(|(name, text)| Member {
-            name: name.into(),
-            value: Raw::Cell {
-                text,
-                between_commas: false,
+        Ok(Some(take(&Scanned {
+            fields: Fields::Line {
+                names: &self.names,
+                cells,
             },
-        });
-        Ok(Some(take(Found {
-            members: &SmallVec::<[Member; 16]>::from_iter(members),
             text: self.text.as_bytes(),
             line: self.line,
         })))
