@@ -123,7 +123,40 @@ impl Typed<'_> {
     }
 
     /// Reads a value. Returns false, and appends nothing, if the value is empty and its type cannot express that.
+    #[inline(always)]
     fn filled(&mut self, open: Open, target: &Target, value: &Value) -> Outcome<bool> {
+        // Most values are texts and integers that need no closer look.
+        if let Some(text) = value.verbatim()
+            && !text.is_empty()
+            && open.column.spelling.nulls.is_empty()
+        {
+            match target.conversion {
+                Conversion::Text => {
+                    self.push_presence(target);
+                    push_bytes(text.as_bytes(), self.out);
+                    return Ok(true);
+                }
+                Conversion::Int if let Some(int) = numbers::int(text) => {
+                    open.rules.add_up(open.column, int as f64);
+                    self.push_presence(target);
+                    self.push_words([int]);
+                    return Ok(true);
+                }
+                _ => {}
+            }
+        }
+        self.filled_with_any(open, target, value)
+    }
+
+    #[inline]
+    fn push_presence(&mut self, target: &Target) {
+        if target.present != target.ty {
+            self.out.push(1);
+        }
+    }
+
+    #[inline(never)]
+    fn filled_with_any(&mut self, open: Open, target: &Target, value: &Value) -> Outcome<bool> {
         let raw = value.raw;
         let text = raw.text().or_else(refuse)?;
         let is_text = target.is_text();
@@ -137,9 +170,7 @@ impl Typed<'_> {
         } else if is_empty && (!is_text || matches!(raw, Raw::Json("null"))) {
             return Ok(false);
         }
-        if target.present != target.ty {
-            self.out.push(1);
-        }
+        self.push_presence(target);
         let typed = Typed {
             open: Some(open),
             ..Typed::new(self.context, target.present, self.out)

@@ -102,12 +102,16 @@ pub(crate) fn is_scaled(
     exponent: i64,
     size: u128,
 ) -> bool {
-    // Any number but 0 overflows with 39 zeros, so more need not be counted.
-    let count = usize::try_from(digits.clone().count() as i64 + exponent.min(39)).unwrap_or(0);
-    let mut kept = digits.chain(std::iter::repeat(b'0')).take(count);
-    let value = kept.try_fold(0_u128, |value, digit| {
+    let count = match exponent {
+        0.. => usize::MAX,
+        _ => usize::try_from(digits.clone().count() as i64 + exponent).unwrap_or(0),
+    };
+    let value = digits.take(count).try_fold(0_u128, |value, digit| {
         value.checked_mul(10)?.checked_add(u128::from(digit ^ b'0'))
     });
+    // Any number but 0 overflows with 39 zeros, so more need not be counted.
+    let mut zeros = 0..exponent.min(39);
+    let value = value.and_then(|value| zeros.try_fold(value, |value, _| value.checked_mul(10)));
     value == Some(size)
 }
 

@@ -6,8 +6,8 @@
 use super::spellings::{Clash, FirstSpelling, Signature};
 use crate::records::fields::{Fields, Parts};
 use crate::spelling::{cited, names};
-use smallvec::SmallVec;
 use std::collections::{HashMap, HashSet};
+use std::num::NonZeroUsize;
 
 /// A full table is emptied, and learns again.
 pub(super) const MAX_LEARNED_NAMES: usize = 4096;
@@ -43,7 +43,7 @@ enum Fit {
 /// The wanted names that a member's name matches.
 #[derive(Default)]
 struct Matches {
-    wanted: SmallVec<[(usize, Fit); 1]>,
+    wanted: Vec<(usize, Fit)>,
     signature: Signature,
 }
 
@@ -53,7 +53,7 @@ struct Slot {
     fit: Fit,
     member: usize,
     /// A later member that fits equally well.
-    rival: Option<usize>,
+    rival: Option<NonZeroUsize>,
     signature: Signature,
 }
 
@@ -275,7 +275,7 @@ impl Binding {
         let Some(rival) = slot.rival else {
             return Ok(self.member(wanted));
         };
-        Err(both_match(fields, [slot.member, rival], label))
+        Err(both_match(fields, [slot.member, rival.get()], label))
     }
 
     /// Runs `check` if members compete in the last record, and it has not approved them yet.
@@ -307,7 +307,7 @@ impl Matches {
                     signature: self.signature,
                 };
             } else if fit == slot.fit {
-                slot.rival.get_or_insert(member);
+                slot.rival = slot.rival.or(NonZeroUsize::new(member));
                 is_contested = true;
             }
         }

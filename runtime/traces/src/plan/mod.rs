@@ -74,6 +74,8 @@ pub(crate) struct Column {
     pub(crate) defaults: Cell<u64>,
     mark: Cell<Option<Mark>>,
     order: Cell<Option<DateOrder>>,
+    last_date: Last<Date>,
+    last_time: Last<i64>,
     /// The first plain date of the present file that its zone has moved to the day before.
     moved_date: RefCell<Option<String>>,
 }
@@ -242,6 +244,8 @@ impl Column {
         self.sum.take();
         self.mark.take();
         self.order.take();
+        self.last_date.0.take();
+        self.last_time.0.take();
     }
 
     /// `text` is that of `raw`, without the spaces around it.
@@ -261,18 +265,27 @@ impl Column {
     }
 
     pub(crate) fn date(&self, text: &str) -> Result<Date, Unreadable> {
+        if let Some(date) = self.last_date.get(text) {
+            return Ok(date);
+        }
         let (date, order) = dates::read(text, &self.spelling)?;
-        agrees(&self.order, order)
-            .then_some(date)
-            .ok_or(Unreadable::MixedOrders)
+        if !agrees(&self.order, order) {
+            return Err(Unreadable::MixedOrders);
+        }
+        self.last_date.set(text, date);
+        Ok(date)
     }
 
     pub(crate) fn micros(&self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
+        if let Some(micros) = self.last_time.get(text) {
+            return Ok(micros);
+        }
         match times::time(text, &self.spelling) {
             Ok(time) if agrees(&self.order, time.order) => {
                 if time.is_moved {
                     self.note_moved_date(text);
                 }
+                self.last_time.set(text, time.micros);
                 return Ok(time.micros);
             }
             Ok(_) => return Err(Unreadable::MixedOrders),
@@ -285,6 +298,23 @@ impl Column {
             (_, None) if self.spelling.date_format.is_some() => Err(Unreadable::NotTime),
             (_, None) => Err(Unreadable::NoUnit),
         }
+    }
+}
+
+/// The last text of a field, and its value. Neighbouring records often have the same date, which is costly to convert.
+#[derive(Default)]
+struct Last<T>(RefCell<(String, Option<T>)>);
+
+impl<T: Copy> Last<T> {
+    fn get(&self, text: &str) -> Option<T> {
+        let (last, value) = &*self.0.borrow();
+        if last == text { *value } else { None }
+    }
+
+    fn set(&self, text: &str, value: T) {
+        let (last, last_value) = &mut *self.0.borrow_mut();
+        text.clone_into(last);
+        *last_value = Some(value);
     }
 }
 

@@ -57,7 +57,7 @@ impl Path {
             && let Some(member) =
                 self.binding
                     .only_member(FIRST_STEP, fields, &self.text[..point])?
-            && let Value { raw, parts } = fields.value(member)
+            && let Value { raw, parts, .. } = fields.value(member)
             && let Raw::Json(text) | Raw::Cell { text, .. } = raw
             && text.starts_with('{')
         {

@@ -141,7 +141,7 @@ impl Table {
 
 impl<'r, 't> Bound<'_, 'r, 't> {
     /// The value of the member that has a field's name.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn value(&self, field: usize) -> Option<Value<'r, 't>> {
         Some(self.fields.value(self.binding.member(field)?))
     }

@@ -11,8 +11,9 @@ pub(super) enum Charset {
 }
 
 impl Charset {
+    #[inline]
     pub(super) fn decode<'l>(&mut self, line: &'l [u8]) -> Result<Cow<'l, str>, &'static str> {
-        match (*self, str::from_utf8(line)) {
+        match (*self, simdutf8::basic::from_utf8(line)) {
             (Charset::Unicode, Ok(text)) => Ok(text.into()),
             (_, Ok(text)) if text.is_ascii() => Ok(text.into()),
             (Charset::Windows, Ok(_)) => Err("this line is UTF-8, but earlier lines are not"),

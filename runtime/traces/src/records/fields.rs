@@ -39,6 +39,21 @@ pub(crate) struct Value<'r, 't> {
     pub(crate) raw: Raw<'t>,
     /// It is empty if they have not been found yet, as for JSON inside a string.
     pub(crate) parts: Parts<'r, 't>,
+    /// Whether the scanner has found it to be a JSON string without escapes.
+    is_plain_string: bool,
+}
+
+impl<'t> Value<'_, 't> {
+    /// The text of a cell, a number or a string, unless that takes more work. It is the same as [`Raw::text`].
+    #[inline]
+    pub(crate) fn verbatim(&self) -> Option<&'t str> {
+        match self.raw {
+            Raw::Cell { text, .. } => Some(text),
+            Raw::Json(json) if self.is_plain_string => json.get(1..json.len() - 1),
+            Raw::Json(json) if matches!(json.as_bytes(), [b'-' | b'0'..=b'9', ..]) => Some(json),
+            Raw::Json(_) => None,
+        }
+    }
 }
 
 impl<'t> From<Raw<'t>> for Value<'_, 't> {
@@ -46,12 +61,13 @@ impl<'t> From<Raw<'t>> for Value<'_, 't> {
         Value {
             raw,
             parts: Parts::default(),
+            is_plain_string: false,
         }
     }
 }
 
 impl<'r, 't> Fields<'r, 't> {
-    #[inline]
+    #[inline(always)]
     pub(crate) fn value(&self, index: usize) -> Value<'r, 't> {
         match self {
             Fields::Row(row) => Value::from(Raw::Cell {
@@ -155,11 +171,12 @@ impl<'r, 't> Parts<'r, 't> {
         &self.text.as_bytes()[self.nodes[index].key.clone()]
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn value(self, index: usize) -> Value<'r, 't> {
         let node = &self.nodes[index];
         Value {
             raw: Raw::Json(&self.text[node.value.clone()]),
+            is_plain_string: node.is_plain_string,
             parts: Parts {
                 text: self.text,
                 nodes: &self.nodes[index + 1..][..node.parts],

@@ -19,6 +19,8 @@ pub(crate) struct Node {
     pub(super) value: Range<usize>,
     /// The number of its parts, at any depth.
     pub(super) parts: usize,
+    /// Whether the value is a string without escapes.
+    pub(super) is_plain_string: bool,
 }
 
 /// A valid object.
@@ -77,7 +79,10 @@ impl Scanner<'_> {
             let (key_start, b'"') = next else {
                 return None;
             };
-            let key_end = self.string(key_start, true)?;
+            let (key_end, is_plain) = self.string(key_start)?;
+            if !is_plain && !is_unicode(&self.bytes[key_start..key_end]) {
+                return None;
+            }
             let (colon, b':') = self.token(key_end)? else {
                 return None;
             };
@@ -115,8 +120,13 @@ impl Scanner<'_> {
             return None;
         }
         let (start, first) = self.token(at)?;
+        let mut is_plain_string = false;
         let end = match first {
-            b'"' => self.string(start, false)?,
+            b'"' => {
+                let end;
+                (end, is_plain_string) = self.string(start)?;
+                end
+            }
             b'{' | b'[' => return self.container(key, start, depth),
             b't' => self.word(start, b"true")?,
             b'f' => self.word(start, b"false")?,
@@ -127,6 +137,7 @@ impl Scanner<'_> {
             key,
             value: start..end,
             parts: 0,
+            is_plain_string,
         });
         Some(end)
     }
@@ -137,6 +148,7 @@ impl Scanner<'_> {
             key,
             value: start..start,
             parts: 0,
+            is_plain_string: false,
         });
         let end = match self.bytes[start] {
             _ if depth == MAX_DEPTH => None,
@@ -164,11 +176,12 @@ impl Scanner<'_> {
         Some(start + values.byte_offset())
     }
 
+    /// Also tells whether the string is free of escapes.
     #[inline(always)]
-    fn string(&self, start: usize, is_key: bool) -> Option<usize> {
+    fn string(&self, start: usize) -> Option<(usize, bool)> {
         const LAST_CONTROL: u8 = 0x1f;
         let mut at = start + 1;
-        let mut has_surrogates = false;
+        let mut is_plain = true;
         loop {
             let block = Block::of(self.bytes.get(at..)?);
             let stops = block.equal_to(b'"') | block.equal_to(b'\\') | block.at_most(LAST_CONTROL);
@@ -178,16 +191,11 @@ impl Scanner<'_> {
             }
             at += stops.trailing_zeros() as usize;
             if *self.bytes.get(at)? == b'"' {
-                break;
+                return Some((at + 1, is_plain));
             }
-            has_surrogates |= matches!(self.bytes[at..], [_, b'u', b'd' | b'D', ..]);
+            is_plain = false;
             at += escape_length(&self.bytes[at..])?;
         }
-        if is_key && has_surrogates {
-            // Any key may be read, so none may have half of a pair.
-            serde_json::from_slice::<String>(&self.bytes[start..=at]).ok()?;
-        }
-        Some(at + 1)
     }
 
     #[inline]
@@ -219,6 +227,13 @@ impl Scanner<'_> {
         let count = rest.position(|byte| !byte.is_ascii_digit())?;
         (count > 0).then_some(start + count)
     }
+}
+
+/// Whether a string has no half of a surrogate pair. That matters for any key, but only for the values that are read.
+#[cold]
+fn is_unicode(string: &[u8]) -> bool {
+    let is_surrogate = |start: &[u8]| start.eq_ignore_ascii_case(br"\ud");
+    !string.windows(3).any(is_surrogate) || serde_json::from_slice::<String>(string).is_ok()
 }
 
 fn escape_length(bytes: &[u8]) -> Option<usize> {

@@ -32,6 +32,8 @@ pub(super) struct Table {
     names: Vec<String>,
     /// The header as it is written. Joined files repeat it.
     pub(super) header: Option<String>,
+    /// The index of the longest name. Few values are as long, so it quickly tells a row from a repeated header.
+    longest_name: Option<usize>,
     width: Width,
     quotes: Quotes,
     footer: Option<Footer>,
@@ -98,6 +100,7 @@ impl Table {
             layout,
             names: Vec::new(),
             header: None,
+            longest_name: None,
             width: Width::new(options.table.has_short_rows),
             quotes: Quotes::default(),
             footer: None,
@@ -123,6 +126,11 @@ impl Table {
             table.names = names.collect();
             table.width.columns = table.names.len();
             table.width.named = table.cells.used();
+            let names = table.names[..table.width.named].iter().enumerate();
+            table.longest_name = names
+                .filter(|(_, name)| !name.starts_with(NUMBERED))
+                .max_by_key(|(_, name)| name.len())
+                .map(|(index, _)| index);
             table.header = Some(table.cells.row().to_owned());
             table.cells.trimmed = 0;
             if checks == Checks::Unseen
@@ -350,6 +358,9 @@ impl Table {
         self.width.named > 1
             && (is_same
                 || self.width.named <= MAX_COMPARED_NAMES
+                    && self
+                        .longest_name
+                        .is_some_and(|index| is_in_row(&self.names[index]))
                     && named.clone().all(is_in_row)
                     && named.nth(1).is_some())
     }

@@ -4,6 +4,7 @@
 
 use super::{Spelling, Unreadable};
 use crate::numbers::{self, confirm, push_int};
+use smallvec::SmallVec;
 
 /// The digits that a `Decimal` has on each side of its point.
 const DECIMAL_PLACES: u32 = 18;
@@ -19,6 +20,8 @@ pub enum Mark {
 #[derive(Clone, Copy, Debug)]
 pub struct Number<'t> {
     is_negative: bool,
+    /// The whole text, without sign and symbol.
+    written: &'t str,
     /// May have separators between its groups.
     whole: &'t str,
     fraction: &'t str,
@@ -53,7 +56,9 @@ impl<'t> Number<'t> {
         let Some(number) = read(Mark::Point) else {
             return read(Mark::Comma).ok_or(Unreadable::NotNumber);
         };
-        let is_clear = number.mark.is_none() || trusts_point && !number.fraction.is_empty();
+        // A point can only separate thousands if three digits follow it.
+        let is_clear = number.mark.is_none()
+            || !number.fraction.is_empty() && (trusts_point || number.fraction.len() != 3);
         if is_clear || read(Mark::Comma).is_none() {
             Ok(number)
         } else {
@@ -71,7 +76,8 @@ impl<'t> Number<'t> {
         if !rest.is_empty() && !rest.starts_with([decimal, 'e', 'E']) {
             let separator = rest.chars().next()?;
             shows_mark = separator == thousands;
-            (whole, rest) = text.split_at(text.find(decimal).unwrap_or(text.len()));
+            let end = text.bytes().position(|byte| char::from(byte) == decimal);
+            (whole, rest) = text.split_at(end.unwrap_or(text.len()));
             let separates = shows_mark || " '’\u{a0}\u{2009}\u{202f}".contains(separator);
             if !(separates && is_grouped(whole, separator)) {
                 return None;
@@ -88,6 +94,7 @@ impl<'t> Number<'t> {
         };
         (whole.len() + fraction.len() > 0).then_some(Number {
             is_negative,
+            written: text,
             whole,
             fraction,
             exponent,
@@ -116,6 +123,33 @@ impl<'t> Number<'t> {
 
     /// The whole part, the first 18 places as an integer, and whether all further places are zero. It leaves out the sign.
     fn parts(&self) -> Result<(u64, u64, bool), Unreadable> {
+        let (whole, fraction, is_exact) = match self.short_parts() {
+            Some((whole, fraction)) => (whole, fraction, true),
+            None => self.any_parts()?,
+        };
+        let size = u128::from(whole) * u128::from(DECIMAL_ONE) + u128::from(fraction);
+        confirm(numbers::is_scaled(
+            self.digits(),
+            self.last_place() + i64::from(DECIMAL_PLACES),
+            size,
+        ));
+        Ok((whole, fraction, is_exact))
+    }
+
+    /// For the usual number, which has no exponent and too few digits to overflow.
+    fn short_parts(&self) -> Option<(u64, u64)> {
+        if self.exponent != 0 || self.written.len() > DECIMAL_PLACES as usize {
+            return None;
+        }
+        let value = |text: &str| {
+            let digits = text.bytes().filter(u8::is_ascii_digit);
+            digits.fold(0, |value, digit| 10 * value + u64::from(digit - b'0'))
+        };
+        let scale = 10_u64.pow(DECIMAL_PLACES - self.fraction.len() as u32);
+        Some((value(self.whole), value(self.fraction) * scale))
+    }
+
+    fn any_parts(&self) -> Result<(u64, u64, bool), Unreadable> {
         let whole_digits = self.whole.bytes().filter(u8::is_ascii_digit).count();
         let mut before_point = whole_digits as i64 + i64::from(self.exponent);
         let mut whole = 0_u64;
@@ -140,12 +174,6 @@ impl<'t> Number<'t> {
                 .and_then(|scale| whole.checked_mul(scale))
                 .ok_or(Unreadable::TooLarge)?;
         }
-        let size = u128::from(whole) * u128::from(DECIMAL_ONE) + u128::from(fraction);
-        confirm(numbers::is_scaled(
-            self.digits(),
-            self.last_place() + i64::from(DECIMAL_PLACES),
-            size,
-        ));
         Ok((whole, fraction, is_exact))
     }
 
@@ -172,19 +200,34 @@ impl<'t> Number<'t> {
 
     /// The nearest float. A whole number must keep all its digits, because it may be an id.
     pub fn float(&self) -> Result<f64, Unreadable> {
-        let mut text = String::with_capacity(32);
-        text.extend(self.digits().map(char::from));
-        let length = text.len();
-        text.push('e');
-        push_int(self.last_place(), &mut text);
-        let size = numbers::float(&text).ok_or(Unreadable::TooLarge)?.get();
+        let is_short = self.exponent == 0 && self.written.len() <= f64::DIGITS as usize;
+        let size = if is_short && self.mark != Some(Mark::Comma) && !self.has_groups() {
+            numbers::float(self.written)
+                .ok_or(Unreadable::TooLarge)?
+                .get()
+        } else {
+            self.any_float_size()?
+        };
+        Ok(if self.is_negative { -size } else { size })
+    }
+
+    fn any_float_size(&self) -> Result<f64, Unreadable> {
+        let mut bytes = SmallVec::<[u8; 32]>::from_iter(self.digits());
+        let length = bytes.len();
+        let mut exponent = itoa::Buffer::new();
+        let exponent = exponent.format(self.last_place());
+        confirm(numbers::int(exponent) == Some(self.last_place()));
+        bytes.push(b'e');
+        bytes.extend_from_slice(exponent.as_bytes());
+        let text = str::from_utf8(&bytes).map_err(|_| Unreadable::NotNumber)?;
+        let size = numbers::float(text).ok_or(Unreadable::TooLarge)?.get();
         let digits = text[..length].trim_start_matches('0');
         let may_round = self.is_written_whole() && digits.len() > f64::DIGITS as usize;
         let was_rounded = may_round && size.to_string() != digits && format!("{size:.0}") != digits;
         if was_rounded || size == 0.0 && !digits.is_empty() {
             return Err(Unreadable::TooPrecise);
         }
-        Ok(if self.is_negative { -size } else { size })
+        Ok(size)
     }
 
     /// This many units, in whole microseconds.
@@ -221,17 +264,17 @@ fn split_sign<'t>(text: &'t str, symbol: Option<&str>) -> (bool, &'t str) {
 /// Whether the groups are thousands, or those of India, as in `12,34,567`.
 fn is_grouped(whole: &str, separator: char) -> bool {
     let has_groups_of = |size: usize| {
-        let mut groups = whole
-            .split(separator)
-            .map(|group| match split_digits(group) {
-                (digits, "") => digits.len(),
-                _ => 0,
-            });
-        groups
-            .next()
-            .is_some_and(|first| (1..=size).contains(&first))
-            && groups.next_back() == Some(3)
-            && groups.all(|length| length == size)
+        let (first, mut rest) = split_digits(whole);
+        while let Some(after) = rest.strip_prefix(separator) {
+            let group;
+            (group, rest) = split_digits(after);
+            if rest.is_empty() {
+                return group.len() == 3 && (1..=size).contains(&first.len());
+            } else if group.len() != size {
+                break;
+            }
+        }
+        false
     };
     !whole.starts_with('0') && (has_groups_of(3) || separator == ',' && has_groups_of(2))
 }
