@@ -16,6 +16,8 @@ static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
     let source = "use std.decimal
 message Row { payee: text, amount: Decimal }
 message Order { payee: text, discount: int = 0, line2: option<text>, updated_at: option<text> }
+enum Grade { A, NotRated }
+message Bond { grade: Grade = Grade.A, pm10: int = 0 }
 on Row(m) when m.amount > 0 { reply m }
 ";
     pasc_lang::compile(&pasc_lang::SourceFile::new("main.pasc", source))
@@ -196,6 +198,78 @@ fn a_line_of_totals_needs_two_signs() {
         );
     }
     assert_clean(files(&["payee,amount\nShop,5\nTotal,45\n"]), 2);
+}
+
+#[test]
+fn text_after_a_closing_quote_is_a_doubt() {
+    let with = |payee: &str| files(&[format!("{TABLE}2030-01-05,{payee},7,d\n")]);
+    for (payee, advice) in [
+        (r#""Best" coffee"#, "--no-quotes"),
+        (r#""a "big" lamp""#, "--no-quotes"),
+        (r#""a \"big\" lamp""#, "--backslash-escapes"),
+    ] {
+        assert_doubt(with(payee), Cause::BrokenQuotes, advice);
+    }
+    for payee in ["5\" nail", "\t\"Shop\" \t", r#""C:\""#] {
+        assert_clean(with(payee), 4);
+    }
+}
+
+#[test]
+fn a_cell_that_swallows_rows_is_a_doubt_but_an_address_is_not() {
+    let with = |payee: &str| files(&[format!("{TABLE}2030-01-05,\"{payee}\",7,d\n")]);
+    for payee in [
+        "5 nail,1,x\n2030-01-06,pipe 7",
+        "5 nail,1,x\n2030-01-06,Shop,2,y\n\n2030-01-07,pipe 7",
+        "\n2030-01-06,Shop,2,y\n",
+    ] {
+        assert_doubt(with(payee), Cause::RowsInCell, "stdin:5:");
+    }
+    for payee in [
+        "Ann\n12, Main Street",
+        "Ann,Bob,Cy\nRome,Italy",
+        "Dear Ann,\none, 2, 3, four\nBob",
+    ] {
+        assert_clean(with(payee), 4);
+    }
+}
+
+#[test]
+fn a_long_row_among_short_ones_is_a_doubt_unless_all_end_with_a_delimiter() {
+    let uneven = |rows: &str| {
+        let mut files = files(&[format!("payee,amount,note\n{rows}")]);
+        files.options.table.has_short_rows = true;
+        files
+    };
+    assert_doubt(uneven("a,1,250.00,\nb,2\n"), Cause::LongRow, "stdin:2:");
+    assert_doubt(uneven("b,2,\na,1,250.00,\n"), Cause::LongRow, "stdin:3:");
+    assert_clean(uneven("a,1,x,\nb,2,\nc,3,y,\n"), 3);
+    assert_clean(uneven("a,1\nb,2,x\nc,3,\n"), 3);
+}
+
+#[test]
+fn two_spellings_that_differ_in_a_sign_are_a_doubt() {
+    let bonds = |contents: &[&str]| {
+        let mut files = files(contents);
+        files.options.message = Some("Bond".to_owned());
+        files
+    };
+    let grades = bonds(&["grade,pm10\nA+,1\nA-,1\n"]);
+    assert_doubt(
+        grades,
+        Cause::AmbiguousName,
+        "`A+` and `A-` were read as `A`",
+    );
+    let keys = bonds(&[r#"{"pm10":1}{"pm1_0":2}"#]);
+    assert_doubt(keys, Cause::AmbiguousName, "`pm10` and `pm1_0`");
+    let mut types = files(&["kind,payee,amount\nrow,a,1\nrow-,b,1\n"]);
+    types.options.message = None;
+    types.options.type_field = Some("kind".to_owned());
+    assert_doubt(types, Cause::AmbiguousName, "`row` and `row-`");
+
+    assert_clean(bonds(&["grade,pm10\nnot rated,1\nNOT_RATED,1\n"]), 2);
+    assert_clean(bonds(&["grade,pm1_0,pm10\nA,1,2\n"]), 1);
+    assert_clean(bonds(&[r#"{"pm10":1}"#, r#"{"PM 1.0":2}"#]), 2);
 }
 
 #[test]

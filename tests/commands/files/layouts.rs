@@ -190,29 +190,35 @@ fn no_row_is_left_out_or_misread_without_a_word() {
 }
 
 #[test]
-#[ignore = "second tier: slow"]
-fn endless_input_is_refused_at_a_limit() {
-    let desk = Desk::echo("endless", FIELDS);
-    for start in [
-        "",
-        CSV,
-        "payee_name,amount\n\"",
-        "{\"a\": \"",
-        "{\"a\": ",
-        FIRST,
-    ] {
-        for byte in *b"a\n,[" {
-            let ran = desk.read(
-                [gzip(start), gzip(vec![byte; 1 << 20]).repeat(100)].concat(),
-                "",
-            );
-            assert!(
-                ran.code == 5 && ran.err.len() < 1000,
-                "{start} {byte}: {}",
-                ran.err
-            );
-        }
-    }
+fn quotes_are_read_as_exports_write_them() {
+    let desk = Desk::echo("quotes", "item: text, n: int");
+    let body = r#"{"item": "a \"big\", C:\\d\\", "n": 1}"#;
+    desk.reads("item,n\n\t \"a \"\"big\"\", C:\\d\\\" \t,1\n", "", body);
+    let escaped = r#""a \"big\", C:\d\\",1"#;
+    let escaped = format!("item,n\n{escaped}\n");
+    desk.reads(&escaped, "--backslash-escapes", body);
+    desk.refuses(&escaped, &["input:2", "--backslash-escapes"]);
+}
+
+#[test]
+fn short_rows_admit_no_long_row() {
+    let desk = Desk::echo("long_rows", "amount: Decimal");
+    let ran = desk.read("payee,amount,note\na,5\nb,1,250.00,\n", "--short-rows");
+    assert_eq!((ran.code, &*ran.out), (5, "{\"amount\": 5}\n"));
+    assert_has(&ran.err, "input:3: expected 3 cells, found 4");
+}
+
+#[test]
+fn an_int_in_a_json_string_is_as_ambiguous_as_in_a_cell() {
+    let desk = Desk::echo("quoted_ints", "n: int");
+    desk.refuses(r#"{"n": "12.000"}"#, &["ambiguous", "--decimal-mark"]);
+    desk.reads(
+        r#"{"n": "12.000"}"#,
+        "--decimal-mark comma",
+        r#"{"n": 12000}"#,
+    );
+    desk.reads(r#"{"n": 12.000}"#, "", r#"{"n": 12}"#);
+    desk.reads(r#"{"n": "12.00"}"#, "", r#"{"n": 12}"#);
 }
 
 #[test]

@@ -2,7 +2,9 @@
 
 mod checksums;
 mod doubts;
+mod generated;
 mod layouts;
+mod limits;
 mod outputs;
 mod pipes;
 mod provenance;

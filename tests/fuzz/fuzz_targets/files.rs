@@ -1,10 +1,11 @@
 //! Other systems' files: reading ends without a panic, gives valid messages, and does not depend on how the bytes arrive.
 //!
-//! It is built twice: `json` reads every input as JSON, and `csv` detects the format. The first byte chooses options.
+//! It is built once for each reader: `csv` detects the format, `json` reads JSON events, `lines` and `log` read plain text, and `jsonl`
+//! reads traces. The first byte chooses options.
 #![no_main]
 
 use libfuzzer_sys::fuzz_target;
-use pasc_traces::foreign::{Encoding, Options};
+use pasc_traces::foreign::{Encoding, Options, Text};
 use pasc_traces::spelling::Setting;
 use pasc_traces::{Files, Problem, Reader, Record, Whose};
 use pasc_vm::frame::Frame;
@@ -12,12 +13,15 @@ use pasc_vm::{Program, wire};
 use std::io::{self, Cursor, Read};
 use std::sync::LazyLock;
 
+const READER: &str = env!("CARGO_BIN_NAME");
+
 const SOURCE: &str = "use std.decimal
     enum Kind { Plain, Pair(int, text) }
     record Part { i: int = 0, l: list<option<Decimal>> = [], m: map<text, set<int>> = {} }
     message Row {
         i: int = 0, t: text = \"\", d: option<Decimal>, f: option<float>, w: option<duration>, b: option<bool>
         k: option<Kind>, p: option<Part>, y: option<bytes>, a: option<address>, o: option<option<(int, bool)>>
+        ps: list<Part> = [], text: text = \"\", status: int = 0, time: option<duration>
     }
     on Row {}";
 
@@ -37,14 +41,25 @@ impl Read for Pieces {
 }
 
 fn options(choice: u8) -> Options {
+    if READER == "jsonl" {
+        return Options::default();
+    }
     let chosen = |bit: u8, text: &str| (choice >> bit & 1 == 1).then(|| text.to_owned());
     let mut options = Options {
         message: Some("Row".to_owned()),
         records: chosen(0, "r"),
         time_fields: chosen(1, "w").into_iter().collect(),
         encoding: chosen(2, "shift_jis").and_then(|name| Encoding::for_label(name.as_bytes())),
+        text: match READER {
+            "lines" => Some(Text::Lines),
+            "log" => Some(Text::AccessLog),
+            _ => None,
+        },
         ..Options::default()
     };
+    // A table has no path to its records, so the first bit is free.
+    options.table.has_backslash_escapes = chosen(0, "").is_some();
+    options.table.has_short_rows = chosen(6, "").is_some();
     options.table.has_no_header = chosen(3, "").is_some();
     options.fields.columns.extend(chosen(4, "p.i").map(|path| ("i".to_owned(), path)));
     let settings = chosen(5, "%y%m%d %H").map(|format| [Setting::DateFormat(format), Setting::UnitNanos(1_000_000)]);
@@ -75,6 +90,10 @@ fuzz_target!(|data: &[u8]| {
     };
     let whole = read(choice, bytes.to_vec(), u64::MAX);
     assert_eq!(whole, read(choice, bytes.to_vec(), 1 + u64::from(choice >> 6)));
+    if READER == "jsonl" {
+        // A trace can also hold timers and damaged frames.
+        return;
+    }
     for record in whole.into_iter().flatten().flatten() {
         let frame = Frame::parse(&record.frame).expect("a frame");
         assert!(wire::decode_value(&PROGRAM.types, PROGRAM.messages[0].record, frame.body).is_some());

@@ -13,7 +13,6 @@ use crate::json::read::describe;
 use crate::json::write::{is_decimal, is_named};
 use crate::near::did_you_mean;
 use crate::numbers;
-use crate::plan::target::Target;
 use crate::records::members::Raw;
 use crate::spelling::dates::{self, is_date};
 use crate::spelling::{self, Unreadable, cited};
@@ -445,8 +444,8 @@ impl<'de> DeserializeSeed<'de> for Typed<'_> {
     fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<Outcome, D::Error> {
         if let Some(open) = self.open {
             let json = <&RawValue>::deserialize(deserializer)?;
-            let target = Target::of(self.context.types, self.ty);
-            return Ok(self.open_element(open, &target, &Raw::Json(json.get()).into()));
+            let target = open.rules.target(self.context.types, self.ty);
+            return Ok(self.open_element(open, target, &Raw::Json(json.get()).into()));
         }
         let context = self.context;
         match self.content() {

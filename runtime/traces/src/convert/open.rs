@@ -229,13 +229,13 @@ impl Typed<'_> {
     }
 
     fn open_list(mut self, open: Open, element: TypeId, parts: Parts) -> Outcome {
-        let target = Target::of(self.context.types, element);
+        let target = open.rules.target(self.context.types, element);
         let start = self.open();
         let mut count = 0;
         for index in parts.indexes() {
             let outcome = self
                 .part(element)
-                .open_element(open, &target, &parts.value(index));
+                .open_element(open, target, &parts.value(index));
             outcome.map_err(|mismatch| mismatch.within(format_args!("[{count}]")))?;
             count += 1;
         }

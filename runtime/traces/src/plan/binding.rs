@@ -322,3 +322,52 @@ fn both_match(fields: &Fields, pair: [usize; 2], wanted: &str) -> String {
         [first, second] => format!("both {first} and {second} match `{wanted}`"),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn payee() -> Binding {
+        let wanted = Wanted::named("payee_name", Tolerance::CaseAndPunctuation);
+        Binding::new(vec![wanted], true)
+    }
+
+    fn bind(binding: &mut Binding, object: &str) -> Result<Option<usize>, String> {
+        let mut nodes = Vec::new();
+        let fields = Fields::Object(Parts::of_object(object, &mut nodes)?);
+        binding.bind(&fields, &Clash::default());
+        binding.only_member(0, &fields, "payee_name")
+    }
+
+    #[test]
+    fn a_key_is_learned_once_wherever_it_stands() {
+        let mut binding = payee();
+        for (object, member) in [
+            (r#"{"a":1,"payeeName":2}"#, Some(1)),
+            (r#"{"payeeName":2}"#, Some(0)),
+            (r#"{"a":1}"#, None),
+            (r#"{"payeeName":2,"a":1}"#, Some(0)),
+        ] {
+            assert_eq!(bind(&mut binding, object), Ok(member));
+            assert_eq!(binding.learned.len(), 2);
+        }
+    }
+
+    #[test]
+    fn endless_new_keys_take_bounded_memory() {
+        let mut binding = payee();
+        for number in 0..3 * MAX_LEARNED_NAMES {
+            let padding = "_".repeat(number % 7 / 6 * MAX_LEARNED_BYTES);
+            let object = format!(r#"{{"key{number}":1,"payee{padding}Name":2}}"#);
+            assert_eq!(bind(&mut binding, &object), Ok(Some(1)));
+        }
+        assert!(binding.by_key.len().max(binding.learned.len()) <= MAX_LEARNED_NAMES);
+        assert!(
+            binding
+                .by_key
+                .keys()
+                .all(|key| key.len() <= MAX_LEARNED_BYTES)
+        );
+        assert!(binding.unused.len() <= MAX_UNUSED_NAMES);
+    }
+}

@@ -31,6 +31,7 @@ use spellings::Clash;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::HashMap;
 use table::Table;
+use target::Target;
 
 /// What the options say about fields. A field is named as `amount` or as `Payment.amount`.
 #[derive(Clone, Default, Debug)]
@@ -47,6 +48,8 @@ pub(crate) struct Rules {
     options: Option<FieldOptions>,
     /// By the id of the record's type.
     tables: Vec<OnceCell<Box<Table>>>,
+    /// By the id of the type.
+    targets: Vec<OnceCell<Target>>,
     /// By the id of the enum's type.
     variants: RefCell<HashMap<u32, Choices, foldhash::fast::RandomState>>,
     pub(crate) clash: Clash,
@@ -84,6 +87,7 @@ impl Rules {
     pub(crate) fn of_request(program: &Program) -> Rules {
         Rules {
             options: None,
+            targets: vec![OnceCell::new(); program.types.len()],
             variants: RefCell::default(),
             clash: Clash::default(),
             provenance: RefCell::default(),
@@ -130,6 +134,12 @@ impl Rules {
             });
             Table::new(types, record, columns.collect(), self.options.is_some()).into()
         })
+    }
+
+    /// How to convert an element of a collection.
+    #[inline]
+    pub(crate) fn target(&self, types: &TypeTable, ty: TypeId) -> &Target {
+        self.targets[ty.0 as usize].get_or_init(|| Target::of(types, ty))
     }
 
     /// The tag of the variant that a text names.

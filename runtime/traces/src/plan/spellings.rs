@@ -87,3 +87,33 @@ impl Clash {
         Some(Doubt::new(Cause::AmbiguousName, text))
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::Signature;
+
+    #[test]
+    fn only_case_and_the_separators_between_words_do_not_count() {
+        let is_same = |[left, right]: [&str; 2]| Signature::of(left) == Signature::of(right);
+        for pair in [
+            ["payeeName", "Payee Name"],
+            ["PAYEE_NAME", "_payee-name"],
+            ["order.placed", "Order - Placed"],
+            ["line_2", "Line-2"],
+            ["Größe", "GRÖßE"],
+        ] {
+            assert!(is_same(pair), "{pair:?}");
+        }
+        for pair in [
+            ["A+", "A-"],
+            ["A", "A-"],
+            ["C", "C#"],
+            ["pm1_0", "pm10"],
+            ["UTC+5", "UTC-5"],
+            ["zone -5", "zone 5"],
+            ["-x", "x"],
+        ] {
+            assert!(!is_same(pair), "{pair:?}");
+        }
+    }
+}

@@ -287,6 +287,7 @@ impl Cells {
     }
 
     /// Whether a cell has this text, in any case.
+    #[inline]
     pub(super) fn contains(&self, text: &str) -> bool {
         self.cells.iter().any(|cell| {
             cell.end - cell.start == text.len()
@@ -300,10 +301,15 @@ impl Cells {
     }
 
     /// A row such as `""` or `"",,` is not blank: that is how a record with only empty fields is written.
+    #[inline]
     pub(super) fn is_blank(&self) -> bool {
-        if self.get(0).starts_with(|char: char| !char.is_whitespace()) {
-            return false;
-        }
+        let first = self.cells.first().filter(|cell| cell.start < cell.end);
+        let has_value =
+            first.is_some_and(|cell| self.text.as_bytes()[cell.start].is_ascii_graphic());
+        !has_value && self.has_only_space()
+    }
+
+    fn has_only_space(&self) -> bool {
         let is_record = || {
             self.row()
                 .strip_prefix('"')

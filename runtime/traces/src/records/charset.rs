@@ -1,6 +1,8 @@
 //! Detects the encoding of a table.
 
+use crate::unusable::Unusable;
 use std::borrow::Cow;
+use std::fmt::Display;
 
 /// The first line that is not ASCII decides between UTF-8 and Windows-1252, and later lines must agree.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -11,8 +13,21 @@ pub(super) enum Charset {
 }
 
 impl Charset {
-    #[inline]
-    pub(super) fn decode<'l>(&mut self, line: &'l [u8]) -> Result<Cow<'l, str>, &'static str> {
+    /// `place` is that of the line.
+    pub(super) fn decode_at<'l>(
+        &mut self,
+        line: &'l [u8],
+        place: impl Display,
+    ) -> Result<Cow<'l, str>, Unusable> {
+        self.decode(line).map_err(|problem| {
+            let text = format!(
+                "{problem}; name the encoding, as in `--encoding windows-1251` or `--encoding shift_jis`"
+            );
+            Unusable::file(place, text)
+        })
+    }
+
+    fn decode<'l>(&mut self, line: &'l [u8]) -> Result<Cow<'l, str>, &'static str> {
         match (*self, simdutf8::basic::from_utf8(line)) {
             (Charset::Unicode, Ok(text)) => Ok(text.into()),
             (_, Ok(text)) if text.is_ascii() => Ok(text.into()),

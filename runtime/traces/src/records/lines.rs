@@ -103,9 +103,9 @@ impl Lines {
             if self.window.encoding() != Encoding::Utf8 {
                 self.charset = Charset::Unicode;
             }
-            let text = self.charset.decode(&self.window.bytes()[..length]).map_err(|problem| {
-                Unusable::file(&place, format!("{problem}; name the encoding, as in `--encoding windows-1251` or `--encoding shift_jis`"))
-            })?;
+            let text = self
+                .charset
+                .decode_at(&self.window.bytes()[..length], &place)?;
             self.text.clear();
             self.text += text.trim_start_matches('\u{feff}');
             self.window.skip_line(length);

@@ -4,6 +4,7 @@
 //! that it returns.
 
 mod access_log;
+mod batch;
 mod block;
 mod cells;
 mod charset;

@@ -243,3 +243,55 @@ fn escape_length(bytes: &[u8]) -> Option<usize> {
         _ => None,
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use crate::random::Random;
+    use crate::records::fields::{Fields, Parts};
+    use crate::records::members::{Member, Members};
+
+    /// Compares with serde_json, and returns whether both accept the text.
+    #[track_caller]
+    fn is_object(text: &str) -> bool {
+        let shown = |members: Vec<Member>| format!("{members:?}");
+        let expected = Members::parse(text).map(|members| shown(members.0));
+        let mut nodes = Vec::new();
+        let found = Parts::of_object(text, &mut nodes);
+        let found = found.map(|parts| shown(Fields::Object(parts).members()));
+        assert_eq!(found, expected, "{text}");
+        found.is_ok()
+    }
+
+    #[test]
+    fn the_scanner_agrees_with_a_parser_on_damaged_objects() {
+        const OBJECT: &str = r#"{"a":[0,-1.5e+3,{"b\ud83d\ude00":null,"":[[],{}]}], "é\"\\" : "0123456789€😀\u00e9\ud800\n","c":{"d":true},"e":false,"f":10}"#;
+        let others = Vec::from_iter("\"\\{}[]:, \n\t\u{c}\u{1f}\u{7f}0-+.eEué".chars());
+        let mut random = Random(1);
+        let mut valid = 0;
+        for _ in 0..5000 {
+            let mut chars = Vec::from_iter(OBJECT.chars());
+            for _ in 0..=random.below(2) {
+                let at = random.below(chars.len() as u64) as usize;
+                let removed = at..at + random.below(2) as usize;
+                let added = (0..random.below(2)).map(|_| random.pick(&others));
+                chars.splice(removed, added);
+            }
+            valid += u32::from(is_object(&String::from_iter(chars)));
+        }
+        assert!((1000..4000).contains(&valid), "{valid}");
+    }
+
+    #[test]
+    fn a_member_of_any_size_or_depth_takes_bounded_memory() {
+        let long = format!("[{}1]", "1,".repeat(2 * super::MAX_MEMBERS));
+        let deep = "[".repeat(10_000) + &"]".repeat(10_000);
+        for value in [long, deep] {
+            let text = format!(r#"{{"a":{value},"b":[2]}}"#);
+            assert!(is_object(&text));
+            assert!(!is_object(&text.replacen(']', "", 1)));
+            let mut nodes = Vec::new();
+            assert!(super::object(text.as_bytes(), &mut nodes).is_some());
+            assert_eq!(nodes.len(), 3);
+        }
+    }
+}

@@ -1,5 +1,6 @@
 //! The records of a CSV or TSV file: its rows, under the names of its header.
 
+use super::batch::Batch;
 use super::cells::{Cells, Flaw};
 use super::charset::Charset;
 use super::fields::Fields;
@@ -16,6 +17,7 @@ use crate::plan::malformed::Malformed;
 use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
+use std::borrow::Cow;
 use std::io::BufRead;
 
 /// The start of the name of a column that has none.
@@ -27,6 +29,7 @@ pub(super) struct Table {
     name: String,
     window: Window,
     charset: Charset,
+    batch: Batch,
     cells: Cells,
     pub(super) layout: Layout,
     names: Vec<String>,
@@ -96,6 +99,7 @@ impl Table {
             } else {
                 Charset::Unknown
             },
+            batch: Batch::default(),
             cells: Cells::new(layout.delimiter, &options.table),
             layout,
             names: Vec::new(),
@@ -292,20 +296,21 @@ impl Table {
             self.window
                 .check_gap(skipped_bytes)
                 .map_err(|error| Unusable::read(&place, &error))?;
-            let length = self
-                .window
-                .line_length(input)
-                .map_err(|error| Unusable::read(&place, &error))?;
-            if self.window.bytes().is_empty() {
-                return if self.cells.continues() {
-                    Err(Unusable::file(place, self.cells.explain(Flaw::StrayQuote)))
-                } else {
-                    Ok(false)
-                };
-            }
-            let line = self.charset.decode(&self.window.bytes()[..length]).map_err(|problem| {
-                Unusable::file(&place, format!("{problem}; name the encoding, as in `--encoding windows-1251` or `--encoding shift_jis`"))
-            })?;
+            let (line, length) = match self.batch.take_line(self.window.bytes(), &mut self.charset)
+            {
+                Some(line) => (Cow::Borrowed(line), line.len()),
+                None => {
+                    let length = self.window.line_length(input);
+                    let length = length.map_err(|error| Unusable::read(&place, &error))?;
+                    if self.window.bytes().is_empty() && self.cells.continues() {
+                        return Err(Unusable::file(place, self.cells.explain(Flaw::StrayQuote)));
+                    } else if self.window.bytes().is_empty() {
+                        return Ok(false);
+                    }
+                    let bytes = &self.window.bytes()[..length];
+                    (self.charset.decode_at(bytes, &place)?, length)
+                }
+            };
             if let Some(footer) = &mut self.footer
                 && !self.cells.continues()
                 && footer.includes(&line)
@@ -349,20 +354,21 @@ impl Table {
     }
 
     /// Whether the row is a header again, in any case and order.
+    #[inline]
     fn has_only_names(&self) -> bool {
-        let mut named = self.names[..self.width.named]
-            .iter()
-            .filter(|name| !name.starts_with(NUMBERED));
-        let is_in_row = |name: &String| self.cells.contains(name);
-        let is_same = self.header.as_deref() == Some(self.cells.row());
+        let is_in_row = |index: usize| self.cells.contains(&self.names[index]);
         self.width.named > 1
-            && (is_same
-                || self.width.named <= MAX_COMPARED_NAMES
-                    && self
-                        .longest_name
-                        .is_some_and(|index| is_in_row(&self.names[index]))
-                    && named.clone().all(is_in_row)
-                    && named.nth(1).is_some())
+            && (self.header.as_deref() == Some(self.cells.row())
+                || self.longest_name.is_some_and(is_in_row) && self.has_all_names())
+    }
+
+    #[cold]
+    fn has_all_names(&self) -> bool {
+        let names = &self.names[..self.width.named];
+        let mut named = names.iter().filter(|name| !name.starts_with(NUMBERED));
+        names.len() <= MAX_COMPARED_NAMES
+            && named.clone().all(|name| self.cells.contains(name))
+            && named.nth(1).is_some()
     }
 
     pub(super) fn notes(&self) -> Vec<String> {
