@@ -44,6 +44,11 @@ pub fn error_text(error: &RuntimeError) -> String {
     if error.code == ErrorCode::MissingKey {
         shown.source_line += "\n   = hint: if the key can be missing, change it with `map.entry(key, 0) += …`, or read it with `map.get_or(key, 0)`";
     }
+    if let (ErrorCode::Assertion, [message]) = (error.code, &error.values[..])
+        && let Some(hint) = crate::spelling::zones::hint_for(message)
+    {
+        shown.source_line += &format!("\n   = {hint}");
+    }
     shown.to_string()
 }
 

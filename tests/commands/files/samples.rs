@@ -167,14 +167,18 @@ fn dates_and_times_around_1970_stay_what_they_are() {
 
 #[test]
 fn logs_are_recognised() {
-    let request = "192.0.2.7 - 42 [31/Jan/2030:08:00:00 +0100] \"GET /a HTTP/1.1\" 200 5 \"-\" \"a, b\"\n";
+    let request =
+        "192.0.2.7 - 42 [31/Jan/2030:08:00:00 +0100] \"GET /a HTTP/1.1\" 200 5 \"-\" \"a, b\"\n";
     let fields = ["user: text", "time: duration", "status: int"];
     let project = project("sample_access_log", &request.repeat(2), "", &fields);
     assert_eq!(project.must("run").out.lines().count(), 2);
 
     let log = "08:00:00,120 started\n08:00:01,500 stopped\n";
     let (_, project) = explained("sample_lines", "app.log", log);
-    assert_has(&project.must("run").out, "{\"text\": \"08:00:00,120 started\"}");
+    assert_has(
+        &project.must("run").out,
+        "{\"text\": \"08:00:00,120 started\"}",
+    );
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod buffers;
 #[cfg(target_arch = "x86_64")]
 mod campaign;
 mod constants;
+mod zones;
 
 use std::fs::File;
 use std::os::unix::fs::FileExt;

@@ -227,7 +227,8 @@ impl Sample {
                 Order::NewestFirst => "the newest record comes first, so the job reverses the file",
                 Order::Time => "a few records are out of order, so the job sorts them by time",
             };
-            self.notes.push(format!("note: {finding}; see `order` in pasc.toml"));
+            self.notes
+                .push(format!("note: {finding}; see `order` in pasc.toml"));
         }
         for (cause, text) in &self.doubts {
             let text = keys::respell(text);
