@@ -181,7 +181,7 @@ mod tests {
             let mut row = String::new();
             looks.push_body(&types, bill, &body, &mut object);
             CsvWriter::new(looks, true).push_row(&types, bill, &body, &mut row);
-            let members = json::members::Members::parse(&object)
+            let members = crate::foreign::Members::parse(&object)
                 .expect("valid JSON")
                 .0;
             let values = Vec::from_iter(members.iter().flat_map(|member| member.value.text()));

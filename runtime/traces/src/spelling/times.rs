@@ -531,7 +531,8 @@ mod tests {
 
     #[test]
     fn a_value_in_the_shape_of_the_format_must_follow_it() {
-        let read = |text, format: &str| read(text, Some(Setting::DateFormat(format.to_owned())));
+        let read =
+            |text: &str, format: &str| read(text, Some(Setting::DateFormat(format.to_owned())));
         for (text, format) in [
             ("01/13/2030", "%d/%m/%Y"),
             ("01/13/2030 08:00", "%d/%m/%Y"),
