@@ -457,6 +457,7 @@ pub fn length(micros: u64) -> String {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
     use super::*;
     use crate::spelling::Setting;
 

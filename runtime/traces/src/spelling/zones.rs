@@ -119,6 +119,7 @@ pub(crate) fn hint_for(assertion: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
+    #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
     use super::*;
 
     #[test]
