@@ -6,7 +6,8 @@ use std::io::{BufRead, BufReader, Write};
 use std::process::{Child, Stdio};
 
 const PROGRAM: &str = "message Row { at: duration }\non Row(m) { reply m }\n";
-const RECORD: &[u8] = b"{\"at\": \"1990-04-01 12:00\"}\n";
+const FIRST: &[u8] = b"{\"at\": \"1990-04-01 12:00\"}\n";
+const NEXT: &[u8] = b"{\"at\": \"1990-04-02 12:00\"}\n";
 /// The start of Berlin's summer time in 1990.
 const CHANGE_SECONDS: i64 = 638_326_800;
 
@@ -27,7 +28,7 @@ fn start() -> Child {
 
 #[track_caller]
 fn assert_next_record_traps(mut child: Child) {
-    child.stdin.take().unwrap().write_all(RECORD).unwrap();
+    child.stdin.take().unwrap().write_all(NEXT).unwrap();
     let ran = Ran::of(child.wait_with_output().unwrap());
     assert_eq!((ran.code, &*ran.out), (4, ""), "{}", ran.err);
     assert_has(&ran.err, "corruption detected");
@@ -43,7 +44,7 @@ fn damaged_rules_end_the_run() {
     // Each side has a parsed copy. The flip delays the change by half a year.
     for copy in 0..2 {
         let mut child = start();
-        child.stdin.as_mut().unwrap().write_all(RECORD).unwrap();
+        child.stdin.as_mut().unwrap().write_all(FIRST).unwrap();
         let mut reply = String::new();
         let mut out = BufReader::new(child.stdout.as_mut().unwrap());
         out.read_line(&mut reply).unwrap();

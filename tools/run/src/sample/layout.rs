@@ -129,9 +129,11 @@ fn is_plain_text(path: &Path, layout: Layout, header: &[String]) -> bool {
     let has_sentence = header
         .iter()
         .any(|name| name.split(' ').count() > MAX_WORDS);
+    let has_time = header.iter().any(|name| name.contains(':'));
+    let is_data = has_sentence || has_time || layout.starts_with_data;
     match layout.delimiter {
         None => is_log || has_sentence,
-        Some(_) => is_log && (has_sentence || layout.starts_with_data || layout.skipped_lines > 0),
+        Some(_) => is_log && (is_data || layout.skipped_lines > 0),
     }
 }
 
