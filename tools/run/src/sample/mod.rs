@@ -49,6 +49,8 @@ pub struct Request<'a> {
     pub skips_malformed: bool,
     /// The name of the program's file.
     pub program: &'a str,
+    /// Takes that name and the source.
+    pub compile: fn(&str, &str) -> Result<Program, Failed>,
 }
 
 pub struct Sample {
@@ -120,7 +122,7 @@ impl Request<'_> {
             declarations.source(&self.path.file_name().unwrap_or_default().to_string_lossy());
         let source =
             pasc_lang::format(&SourceFile::new("sample", source.as_str())).unwrap_or(source);
-        let program = crate::commands::new::compile(self.program, &source)?;
+        let program = (self.compile)(self.program, &source)?;
         let job = Job::of_options(
             Some(self.program.into()),
             vec![self.path.to_owned()],

@@ -190,6 +190,7 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
         path,
         skips_malformed: args.skip_malformed,
         program: &file,
+        compile,
     };
     let sample = request.sample(&args.files)?;
     sample.notes.iter().for_each(say);
@@ -246,7 +247,7 @@ fn job_file(
     (file::NAME.to_owned(), text)
 }
 
-pub(crate) fn compile(file: &str, text: &str) -> Result<Program, Failed> {
+fn compile(file: &str, text: &str) -> Result<Program, Failed> {
     let compiled = crate::load::compiled(
         Path::new(file),
         SourceFile::new(file, text),
