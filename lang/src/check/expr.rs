@@ -88,6 +88,9 @@ impl Checker<'_> {
             ast::ExprKind::Text(text) if hint == Some(basic.address) => {
                 return self.address(text, span);
             }
+            ast::ExprKind::Text(text) if hint.is_some_and(|ty| self.is_date(ty)) => {
+                return self.date_literal(text, span);
+            }
             ast::ExprKind::Text(text) => (ExprKind::Blob(text.clone().into_bytes()), basic.text),
             ast::ExprKind::Bytes(bytes) => (ExprKind::Blob(bytes.clone()), basic.bytes),
             ast::ExprKind::Name(name) if name == "none" => return self.none(hint, span),
@@ -166,7 +169,8 @@ impl Checker<'_> {
                         .hint("declare a `fn`, and pass its name"),
                 );
             }
-            ast::ExprKind::Error => return None,
+            // The grammar allows a range only after `in`, which takes it apart.
+            ast::ExprKind::Range(..) | ast::ExprKind::Error => return None,
         };
         Some(Expr::new(kind, ty, span))
     }
@@ -222,17 +226,17 @@ impl Checker<'_> {
             return Some((index, fields[index].ty));
         }
         let hint = match self.types().get(record) {
-            Some(Type::Option { .. }) => Some("unwrap it first: `if let some(x) = …`".to_string()),
+            Some(Type::Option { .. }) => Some("unwrap it first: `if let some(x) = …`".into()),
             Some(Type::Map { .. } | Type::OrderedMap { .. }) => {
-                Some(format!("use an index: `map[\"{}\"]`", name.text))
+                Some(format!("use an index: `map[\"{}\"]`", name.text).into())
             }
-            Some(Type::Enum { .. }) => Some("use `match` to read its values".to_string()),
+            Some(Type::Enum { .. }) => Some("use `match` to read its values".into()),
             _ => self
                 .names
-                .near(&name.text, fields.iter().map(|field| field.name.as_str())),
+                .near(name, fields.iter().map(|field| field.name.as_str())),
         };
         let message = phrases::unknown_member(&self.type_name(record), "field", &name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).maybe_hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).advise(hint))
     }
 
     /// Types of index and value of a map or list; reports at `span` what is neither.
@@ -315,7 +319,8 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<Expr> {
         let int = self.names.basic.int;
-        let base = self.expr(base, hint.filter(|ty| *ty != self.names.basic.address));
+        let hint = hint.filter(|ty| *ty != self.names.basic.address && !self.is_date(*ty));
+        let base = self.expr(base, hint);
         let from = match from {
             Some(from) => self.expr_of(from, int),
             None => Some(self.number(0, span)),

@@ -5,9 +5,10 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::{Given, count_error};
 use super::checker::Checker;
+use super::entry::after;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -25,10 +26,10 @@ impl Checker<'_> {
         let functions = self.names.functions.values();
         let known = functions.filter(|row| row.module == module);
         let known = known.map(|row| row.declared.name.text.as_str());
-        let hint = self.names.near(&name.text, known);
-        let hint = hint.or_else(|| self.value_elsewhere(prefix));
+        let hint = self.names.near(name, known);
+        let hint = hint.or_else(|| Some(self.value_elsewhere(prefix, name.span)?.text.into()));
         let message = format!("the module `{prefix}` has no function `{}`", name.text);
-        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).maybe_hint(hint));
+        self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).advise(hint));
     }
 
     /// The type of a place that a method may change, found without looking whether it
@@ -60,6 +61,10 @@ impl Checker<'_> {
         {
             self.unknown_in_module(prefix, module, name);
             return None;
+        }
+        if self.is_entry(base, name) {
+            let place = self.entry(base, name, arguments, span)?;
+            return self.entry_value(place);
         }
         if let Some(place) = self.changed_place(base, name) {
             return self.changing_value(place?, name, arguments, span);
@@ -102,8 +107,8 @@ impl Checker<'_> {
             return self.pack(base, name, arguments, span);
         }
         let receiver = self.receiver(base.ty);
-        if let Some((expected, hint)) = foreign_signature(receiver, &name.text, arguments.len()) {
-            return self.reject(count_error(name, expected, arguments.len()).hint(hint));
+        if let Some((expected, hint)) = foreign_signature(receiver, name, arguments.len()) {
+            return self.reject(count_error(name, expected, arguments.len()).advise(hint));
         }
         let method = match receiver.method(&name.text) {
             None => return self.unknown_method(base.ty, name),
@@ -295,7 +300,7 @@ impl Checker<'_> {
             // What the method gives tells something of it.
             self.scope.locals[local.0].used = true;
         }
-        Some(Expr::new(kind, ty, span))
+        self.value_with_entries(Expr::new(kind, ty, span))
     }
 
     /// `pop` or `pop_front`, by the function of the prelude that has this suffix.
@@ -341,6 +346,9 @@ impl Checker<'_> {
         arguments: &[ast::Expr],
         span: Span,
     ) -> Option<Option<StatementKind>> {
+        if self.is_entry(base, name) {
+            return Some(self.entry_statement(base, name, arguments, span));
+        }
         let known = [
             "push",
             "push_front",
@@ -414,19 +422,16 @@ impl Checker<'_> {
             ("insert", Receiver::Map(key_ty, value_ty)) => {
                 let [key, value] = self.arguments(name, arguments)?;
                 let (key, value) = (self.expr_of(key, key_ty), self.expr_of(value, value_ty));
+                let (mut key, mut value) = (key?, value?);
+                let statements =
+                    self.add_missing_keys(vec![&mut key, &mut value], vec![&mut place])?;
                 let container = place.ty;
-                place.path.push(PathStep::Index {
-                    container,
-                    key: key?,
-                });
+                place.path.push(PathStep::Index { container, key });
                 let place = Place {
                     ty: value_ty,
                     ..place
                 };
-                return Some(StatementKind::Put {
-                    place,
-                    value: value?,
-                });
+                return Some(after(statements, StatementKind::Put { place, value }, span));
             }
             ("insert", _) => {
                 // Of a set, whose value is dropped.
@@ -462,7 +467,7 @@ impl Checker<'_> {
         Some(StatementKind::Change { place, change })
     }
 
-    fn unknown_method<T>(&mut self, ty: TypeId, name: &ast::Name) -> Option<T> {
+    pub(super) fn unknown_method<T>(&mut self, ty: TypeId, name: &ast::Name) -> Option<T> {
         let known = self.receiver(ty).method_names();
         let function = self.names.function(&self.functions.module, &name.text);
         let call = function.map(|_| {
@@ -470,10 +475,11 @@ impl Checker<'_> {
                 "you cannot add methods; call the function: `{}(value)`",
                 name.text
             )
+            .into()
         });
-        let hint = call.or_else(|| self.names.near(&name.text, known));
+        let hint = call.or_else(|| self.names.near(name, known));
         let message = phrases::unknown_member(&self.type_name(ty), "method", &name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).maybe_hint(hint))
+        self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).advise(hint))
     }
 
     /// What is made of a text or bytes and a range of it. A slice of bytes is not made first.
@@ -505,18 +511,15 @@ impl Checker<'_> {
 }
 
 /// For a method that takes `count` arguments only in other languages: the number that it takes here, and a hint.
-fn foreign_signature(
-    receiver: Receiver,
-    name: &str,
-    count: usize,
-) -> Option<(usize, &'static str)> {
-    Some(match (receiver.unordered(), name, count) {
-        (Receiver::Map(..), "get", 2) => (1, "use `.get_or(key, default)`"),
-        (Receiver::List(_), "get", 2) => (1, "use `.get_or(i, default)`"),
-        (Receiver::Decimal, "round", 0) => (1, "for a whole number, use `.round(0)`"),
+fn foreign_signature(receiver: Receiver, name: &ast::Name, count: usize) -> Option<(usize, Hint)> {
+    let get_or = |hint| Hint::replacing(hint, name.span, "get_or");
+    Some(match (receiver.unordered(), name.text.as_str(), count) {
+        (Receiver::Map(..), "get", 2) => (1, get_or("use `.get_or(key, default)`")),
+        (Receiver::List(_), "get", 2) => (1, get_or("use `.get_or(i, default)`")),
+        (Receiver::Decimal, "round", 0) => (1, "for a whole number, use `.round(0)`".into()),
         (Receiver::Float, "round", 1) => (
             0,
-            "for two places, write `(x * 100).round() / 100`, or `\"{x:.2}\"` in a text",
+            "for two places, write `(x * 100).round() / 100`, or `\"{x:.2}\"` in a text".into(),
         ),
         _ => return None,
     })

@@ -60,7 +60,7 @@ const REFERENCES: (&str, &str) = (
 const OPTIONAL_TYPES: (&str, &str) = ("`?` in types", "write `option<T>`");
 const LIST_PATTERNS: (&str, &str) = (
     "list patterns",
-    "match `xs.first()` or `xs.len()`, or use a guard: `_ if xs.is_empty() => …`",
+    "check the length, and read the elements by index: `if xs.len() == 3 { debug(xs[1]) }`; in a `match`, use a guard: `_ if xs.is_empty() => …`",
 );
 const BARS: (&str, &str) = (
     "`|` in patterns",
@@ -161,7 +161,7 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
             "lambda NAME", "lambda :", "(…) « =>", "( ) =>", "= NAME « =>", "fn|func|function (…) {",
             "fn|func|function (…) ->", "fn|func|function (…) NAME"]),
     row(("`?` operator", "use `let some(x) = found else { return }`, `if let` or `found.get_or(default)`"),
-        &[], &["? .", "? END", "? )", "? ,", "? ]", "? ?"]),
+        &[], &["? .", "? END", "? )", "? ,", "? ]", "? ?", "? +", "? - ANY END", "? - ANY )", "? *", "? /", "? %", "? ==", "? !=", "? <", "? <=", "? >", "? >=", "? and|or|in", "? {"]),
     row(("conditional operator `? :`", "use `if c { a } else { b }`"),
         &[], &["?"]),
     row(("`a if c else b`", "use `if c { a } else { b }`"),
@@ -183,9 +183,9 @@ pub(super) const CONSTRUCTS: &[Construct] = &[
         &[Code], &[".. VALUE « step|by"]),
     row(("spread operator", "join lists with `+`; to copy a record, write `{ ..old, field: value }`"),
         &[], &["[ « .. .", "{ « .. .", ", « .. .", "( « .. .", "[ « * NAME"]),
-    row(("ranges as values", "`a..b` works only in loops, slices and patterns; write `a <= x and x < b`, or `[i for i in a..b]` for a list"),
+    row(("ranges as values", "`a..b` works only in loops, slices, patterns and `x in a..b`, without parentheses; write `[i for i in a..b]` for a list"),
         &[Code, Arguments], &["VALUE « .. » VALUE"]),
-    row(("ranges as values", "`a..=b` works only in loops, slices and patterns; write `a <= x and x <= b`, or `[i for i in a..=b]` for a list"),
+    row(("ranges as values", "`a..=b` works only in loops, slices, patterns and `x in a..=b`, without parentheses; write `[i for i in a..=b]` for a list"),
         &[Code, Arguments], &["VALUE « ..= » VALUE"]),
     row(("casts", "convert with a method, such as `.to_float()`, `.to_int()` or `.to_text()`"),
         &[], &["as NAME", "as UPPER", "( int|float ) VALUE"]),

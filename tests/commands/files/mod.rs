@@ -2,13 +2,17 @@
 
 mod checksums;
 mod doubts;
+mod generated;
 mod layouts;
+mod limits;
 mod outputs;
 mod pipes;
 mod provenance;
 mod samples;
 mod service;
+mod text;
 mod values;
+mod zones;
 
 use crate::common::{Ran, assert_has, command, file, folder};
 use flate2::write::GzEncoder;

@@ -3,11 +3,12 @@
 use super::words;
 use clap::{Args, ValueEnum};
 use pasc_console::exit::Failed;
-use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, find_message};
+use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, Text, find_message};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::spelling::numbers::Mark;
 use pasc_traces::spelling::times::{self, DateOrder};
-use pasc_traces::spelling::{Setting, names};
+use pasc_traces::spelling::zones::{ClockChange, Zone};
+use pasc_traces::spelling::{Setting, formats, names};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Type, TypeId};
@@ -34,6 +35,10 @@ pub const DELIMITERS: [(&str, u8); 6] = [
     ("space", b' '),
     ("\\t", b'\t'),
 ];
+const CLOCK_CHANGES: [(&str, ClockChange); 2] = [
+    ("earlier", ClockChange::Earlier),
+    ("later", ClockChange::Later),
+];
 const SECOND_NANOS: i64 = 1_000_000_000;
 const UNITS: [(&str, i64); 7] = [
     ("d", 86_400 * SECOND_NANOS),
@@ -55,6 +60,16 @@ pub enum Order {
     NewestFirst,
 }
 
+/// How to read a file of plain text.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum TextLayout {
+    /// Each line is a record with the column `text`
+    Lines,
+    /// The `combined` or `common` log of nginx and Apache
+    AccessLog,
+}
+
 // The values stay text, so that a snapshot can record them as they were given.
 #[derive(Args, Serialize, Clone, Default, PartialEq)]
 #[serde(rename_all = "kebab-case")]
@@ -74,10 +89,13 @@ pub struct FileArgs {
     sender_field: Option<String>,
     /// Take the message's fields from this object inside each record
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
-    body_field: Option<String>,
+    pub body_field: Option<String>,
     /// Read the records from this array inside a JSON object, such as `data.items`
     #[arg(long, value_name = "PATH", help_heading = FILES)]
     pub records: Option<String>,
+    /// Read plain text [default: detect a table or JSON]
+    #[arg(long, value_enum, conflicts_with_all = ["records", "delimiter", "footer", "no_header", "short_rows"], help_heading = FILES)]
+    pub layout: Option<TextLayout>,
     /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
     #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
     pub delimiter: Option<String>,
@@ -93,6 +111,9 @@ pub struct FileArgs {
     /// Read quotes in a table as ordinary characters
     #[arg(long, help_heading = FILES)]
     no_quotes: bool,
+    /// In a quoted cell, read `\"` as a quote and `\\` as a backslash
+    #[arg(long, conflicts_with = "no_quotes", help_heading = FILES)]
+    backslash_escapes: bool,
     /// Keep the spaces around cells that are not in quotes
     #[arg(long, help_heading = FILES)]
     keep_spaces: bool,
@@ -113,13 +134,19 @@ pub struct FileArgs {
     pub date_order: Vec<String>,
     /// Also read times in this `strftime` format, such as `%Y%m%d`
     #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
-    date_format: Vec<String>,
+    pub date_format: Vec<String>,
     /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
     #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES)]
     time_unit: Vec<String>,
-    /// Zone of times that name none, such as `+01:00` [default: UTC]
+    /// Zone of times that name none, such as `Europe/Berlin` [default: UTC]
+    #[arg(long, value_name = "[FIELD=]NAME", help_heading = FILES)]
+    pub zone: Vec<String>,
+    /// Which time is meant where that zone's clocks skip or repeat one: `earlier` or `later`
+    #[arg(long, value_name = "[FIELD=]CHOICE", help_heading = FILES)]
+    clock_change: Vec<String>,
+    /// Instead of `--zone`: a fixed offset, such as `+01:00`
     #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES)]
-    utc_offset: Vec<String>,
+    pub utc_offset: Vec<String>,
     /// Read this text as a missing value, such as `NA`
     #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
     pub null: Vec<String>,
@@ -146,7 +173,7 @@ impl FileArgs {
         self.message.is_some() || self.type_field.is_some()
     }
 
-    fn value_options(&self) -> [ValueOption<'_>; 7] {
+    fn value_options(&self) -> [ValueOption<'_>; 9] {
         [
             ("--decimal-mark", &self.decimal_mark, |text| {
                 one_of(&MARKS, text).map(Setting::DecimalMark)
@@ -158,7 +185,7 @@ impl FileArgs {
                 one_of(&ORDERS, text).map(Setting::DateOrder)
             }),
             ("--date-format", &self.date_format, |text| {
-                let format = times::is_format(text).then(|| Setting::DateFormat(text.to_owned()));
+                let format = formats::is_valid(text).then(|| Setting::DateFormat(text.to_owned()));
                 format.ok_or_else(|| {
                     "a format such as `%Y-%m-%d %H:%M:%S %z`, without `%Z`".to_owned()
                 })
@@ -166,10 +193,16 @@ impl FileArgs {
             ("--time-unit", &self.time_unit, |text| {
                 one_of(&UNITS, text).map(Setting::UnitNanos)
             }),
+            ("--zone", &self.zone, |text| {
+                Zone::named(text).map(Setting::Zone)
+            }),
+            ("--clock-change", &self.clock_change, |text| {
+                one_of(&CLOCK_CHANGES, text).map(Setting::ClockChange)
+            }),
             ("--utc-offset", &self.utc_offset, |text| {
                 times::offset(text)
                     .map(Setting::UtcOffsetSeconds)
-                    .ok_or_else(|| "an offset such as `+01:00`".to_owned())
+                    .ok_or_else(|| "an offset such as `+01:00` (`--zone` takes a name)".to_owned())
             }),
             ("--null", &self.null, |text| {
                 Ok(Setting::Null(text.to_owned()))
@@ -239,6 +272,13 @@ impl FileArgs {
         let wrong = |option: &str, text: &str, expected: &str| {
             Failed::usage(format!("`{option}`: expected {expected}, found `{text}`"))
         };
+        let field_of = |text: &String| super::by_field(text).0;
+        let has_offset = |field| self.utc_offset.iter().any(|text| field_of(text) == field);
+        if self.zone.iter().map(field_of).any(has_offset) {
+            return Err(Failed::usage(
+                "`--zone` and `--utc-offset` apply to the same times; keep one of them",
+            ));
+        }
         let mut fields = FieldOptions::default();
         for (option, given, read) in self.value_options() {
             for text in given {
@@ -281,11 +321,16 @@ impl FileArgs {
             records: self.records.clone(),
             malformed_as: self.malformed_as.clone(),
             encoding: encoding.transpose()?,
+            text: self.layout.map(|layout| match layout {
+                TextLayout::Lines => Text::Lines,
+                TextLayout::AccessLog => Text::AccessLog,
+            }),
             table: TableOptions {
                 delimiter: delimiter.transpose()?,
                 skipped_lines: self.skip_lines,
                 has_no_header: self.no_header,
                 has_no_quotes: self.no_quotes,
+                has_backslash_escapes: self.backslash_escapes,
                 keeps_spaces: self.keep_spaces,
                 has_short_rows: self.short_rows,
                 footer: self.footer.clone(),
