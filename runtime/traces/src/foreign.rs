@@ -2,7 +2,8 @@
 
 pub use crate::output::messages::{CsvWriter, Looks};
 pub use crate::plan::FieldOptions;
-pub use crate::plan::messages::{find_message, named};
+pub use crate::plan::messages::find_message;
+pub use crate::plan::path::named;
 pub use crate::records::members::{Member, Members, Raw, minified};
 pub use crate::records::{Found, Layout, Records, Wanted};
 pub use crate::stream::Stream;
@@ -25,8 +26,17 @@ pub struct Options {
     /// The path to the array of records inside a JSON object.
     pub records: Option<String>,
     pub encoding: Option<&'static Encoding>,
+    /// Set if the files are plain text.
+    pub text: Option<Text>,
     pub table: TableOptions,
     pub fields: FieldOptions,
+}
+
+/// What a line of plain text holds.
+#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+pub enum Text {
+    Lines,
+    AccessLog,
 }
 
 #[derive(Clone, Default, Debug)]
@@ -36,6 +46,8 @@ pub struct TableOptions {
     pub skipped_lines: Option<u64>,
     pub has_no_header: bool,
     pub has_no_quotes: bool,
+    /// Whether `\"` and `\\` in a quoted cell stand for a quote and a backslash.
+    pub has_backslash_escapes: bool,
     pub keeps_spaces: bool,
     /// Whether a row may leave out the empty cells at its end.
     pub has_short_rows: bool,

@@ -3,16 +3,24 @@
 //! A reader depends only on its input and its own state, so two instances can run side by side. None waits for a byte after the record
 //! that it returns.
 
+mod access_log;
+mod batch;
+mod block;
 mod cells;
 mod charset;
 mod events;
+pub(crate) mod fields;
 mod footer;
 mod header;
+mod lines;
 #[doc(hidden)]
 pub(crate) mod members;
 pub(crate) mod objects;
+mod quotes;
+pub(crate) mod scan;
 pub(crate) mod table;
 mod totals;
+mod width;
 
 pub use header::{Layout, Wanted};
 
@@ -26,7 +34,9 @@ use crate::stream::Stream;
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
 use events::Events;
-use members::{Member, Members, Raw};
+use fields::Fields;
+use lines::Lines;
+use members::{Member, Members};
 use std::io::{self, BufRead};
 use table::Table;
 
@@ -43,6 +53,13 @@ pub struct Found<'r, 't> {
     pub line: u64,
 }
 
+/// Like [`Found`], for a plan, which looks only at the members that it needs.
+pub(crate) struct Scanned<'r, 't> {
+    pub(crate) fields: Fields<'r, 't>,
+    pub(crate) text: &'t [u8],
+    pub(crate) line: u64,
+}
+
 /// Whether a file has the checks of `--checksums`, which are no part of its records.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Checks {
@@ -52,7 +69,7 @@ enum Checks {
     Declared,
 }
 
-/// Finds the records of one file, which is a table or JSON.
+/// Finds the records of one file, which is a table, JSON or plain text.
 pub struct Records {
     pub(crate) stream: Stream,
     format: Format,
@@ -61,6 +78,7 @@ pub struct Records {
 enum Format {
     Table(Box<Table>),
     Events(Box<Events>),
+    Lines(Box<Lines>),
 }
 
 impl Records {
@@ -96,7 +114,9 @@ impl Records {
         } else {
             Checks::Unseen
         };
-        let format = if options.table.delimiter.is_none()
+        let format = if let Some(kind) = options.text {
+            Format::Lines(Lines::new(name, window, kind, options).into())
+        } else if options.table.delimiter.is_none()
             && is_json(name, &mut window, input).map_err(unreadable)?
         {
             Format::Events(Events::new(name, window, options.records.as_deref(), checks).into())
@@ -107,10 +127,25 @@ impl Records {
     }
 
     /// Gives the next record to `take`; `None` at the end.
-    pub fn read<T>(&mut self, take: impl FnMut(Found) -> T) -> Result<Option<T>, Problem> {
+    pub fn read<T>(&mut self, mut take: impl FnMut(Found) -> T) -> Result<Option<T>, Problem> {
+        self.scan(|scanned| {
+            take(Found {
+                members: &scanned.fields.members(),
+                text: scanned.text,
+                line: scanned.line,
+            })
+        })
+    }
+
+    /// Like [`Records::read`], without a list of the members.
+    pub(crate) fn scan<T>(
+        &mut self,
+        take: impl FnMut(&Scanned) -> T,
+    ) -> Result<Option<T>, Problem> {
         match &mut self.format {
             Format::Table(table) => table.read(&mut self.stream.input, take),
             Format::Events(events) => events.read(&mut self.stream.input, take),
+            Format::Lines(lines) => lines.read(&mut self.stream.input, take),
         }
     }
 
@@ -119,6 +154,7 @@ impl Records {
         match &mut self.format {
             Format::Table(table) => table.malformed.take(),
             Format::Events(events) => events.malformed.take(),
+            Format::Lines(lines) => lines.malformed.take(),
         }
     }
 
@@ -127,6 +163,7 @@ impl Records {
         match &self.format {
             Format::Table(table) => matches!(table.checks, Checks::Seen),
             Format::Events(events) => matches!(events.checks, Checks::Seen),
+            Format::Lines(_) => false,
         }
     }
 
@@ -141,14 +178,14 @@ impl Records {
     pub(crate) fn doubt_at_start(&self) -> Option<Doubt> {
         match &self.format {
             Format::Table(table) => table.doubt_at_start(),
-            Format::Events(_) => None,
+            Format::Events(_) | Format::Lines(_) => None,
         }
     }
 
     pub(crate) fn doubts_at_end(&self) -> Vec<Doubt> {
         match &self.format {
             Format::Table(table) => table.doubts_at_end(),
-            Format::Events(_) => Vec::new(),
+            Format::Events(_) | Format::Lines(_) => Vec::new(),
         }
     }
 
@@ -162,13 +199,15 @@ impl Records {
         match &self.format {
             Format::Table(table) => table.line,
             Format::Events(events) => events.objects.line(),
+            Format::Lines(lines) => lines.line,
         }
     }
 
-    /// The layout of a table, and the names of its columns.
+    /// The layout of a table, and the names of its columns. Plain text counts as a table with fixed names.
     pub fn table(&self) -> Option<(Layout, &[String])> {
         match &self.format {
             Format::Table(table) => Some((table.layout, table.own_names())),
+            Format::Lines(lines) => Some((Layout::default(), &lines.names)),
             Format::Events(_) => None,
         }
     }
@@ -177,14 +216,23 @@ impl Records {
     pub fn header(&self) -> Option<&str> {
         match &self.format {
             Format::Table(table) => Some(table.without_check(table.header.as_deref()?)),
-            Format::Events(_) => None,
+            Format::Events(_) | Format::Lines(_) => None,
         }
+    }
+
+    /// The row of a table that the last read has refused.
+    pub fn refused_row(&self) -> Option<&str> {
+        let Format::Table(table) = &self.format else {
+            return None;
+        };
+        str::from_utf8(&table.malformed.as_ref()?.text).ok()
     }
 
     /// Lines for people about what was detected and skipped so far.
     pub fn notes(&self) -> Vec<String> {
         match &self.format {
             Format::Table(table) => table.notes(),
+            Format::Lines(lines) => lines.notes(),
             Format::Events(_) => Vec::new(),
         }
     }

@@ -1,11 +1,15 @@
 //! The records of a CSV or TSV file: its rows, under the names of its header.
 
+use super::batch::Batch;
 use super::cells::{Cells, Flaw};
 use super::charset::Charset;
+use super::fields::Fields;
 use super::footer::Footer;
 use super::header::{self, Layout, Wanted};
+use super::quotes::{Quotes, Separator};
 use super::totals::Totals;
-use super::{Checks, Found, Member, Options, Raw, counted};
+use super::width::Width;
+use super::{Checks, Options, Scanned, counted};
 use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
 use crate::doubt::{Cause, Doubt};
@@ -13,7 +17,7 @@ use crate::plan::malformed::Malformed;
 use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
-use smallvec::SmallVec;
+use std::borrow::Cow;
 use std::io::BufRead;
 
 /// The start of the name of a column that has none.
@@ -25,16 +29,16 @@ pub(super) struct Table {
     name: String,
     window: Window,
     charset: Charset,
+    batch: Batch,
     cells: Cells,
     pub(super) layout: Layout,
     names: Vec<String>,
     /// The header as it is written. Joined files repeat it.
     pub(super) header: Option<String>,
-    /// The columns up to the last one that has a name.
-    named_width: usize,
-    /// The cells of each row. The first row decides whether rows end with a delimiter.
-    width: Option<usize>,
-    has_short_rows: bool,
+    /// The index of the longest name. Few values are as long, so it quickly tells a row from a repeated header.
+    longest_name: Option<usize>,
+    width: Width,
+    quotes: Quotes,
     footer: Option<Footer>,
     /// The line on which the last row starts.
     pub(super) line: u64,
@@ -95,13 +99,14 @@ impl Table {
             } else {
                 Charset::Unknown
             },
+            batch: Batch::default(),
             cells: Cells::new(layout.delimiter, &options.table),
             layout,
             names: Vec::new(),
             header: None,
-            named_width: 0,
-            width: None,
-            has_short_rows: options.table.has_short_rows,
+            longest_name: None,
+            width: Width::new(options.table.has_short_rows),
+            quotes: Quotes::default(),
             footer: None,
             line: 0,
             totals: Totals::default(),
@@ -123,7 +128,13 @@ impl Table {
                     name => name.to_owned(),
                 });
             table.names = names.collect();
-            table.named_width = table.cells.used();
+            table.width.columns = table.names.len();
+            table.width.named = table.cells.used();
+            let names = table.names[..table.width.named].iter().enumerate();
+            table.longest_name = names
+                .filter(|(_, name)| !name.starts_with(NUMBERED))
+                .max_by_key(|(_, name)| name.len())
+                .map(|(index, _)| index);
             table.header = Some(table.cells.row().to_owned());
             table.cells.trimmed = 0;
             if checks == Checks::Unseen
@@ -142,29 +153,24 @@ impl Table {
     pub(super) fn read<T>(
         &mut self,
         input: &mut impl BufRead,
-        take: impl FnOnce(Found) -> T,
+        take: impl FnOnce(&Scanned) -> T,
     ) -> Result<Option<T>, Problem> {
         if !self.next_row(input).map_err(Problem::Broken)? {
             return Ok(None);
         }
-        self.check_width()?;
+        if self.names.is_empty() {
+            self.names = (0..self.cells.iter().len()).map(numbered).collect();
+            self.width.columns = self.names.len();
+        }
+        if let Err(expected) = self.width.check(&self.cells, self.line) {
+            return Err(self.wrong_width(expected));
+        }
+        self.check_quotes();
         if let Some(footer) = &mut self.footer {
             footer.note_row(&self.cells);
         }
-        let between_commas = self.layout.delimiter == Some(b',');
-        let members = self
-            .own_names()
-            .iter()
-            .zip(self.cells.iter().chain(std::iter::repeat("")))
-            .map(|(name, text)| Member {
-                name: name.into(),
-                value: Raw::Cell {
-                    text,
-                    between_commas,
-                },
-            });
-        Ok(Some(take(Found {
-            members: &SmallVec::<[Member; 16]>::from_iter(members),
+        Ok(Some(take(&Scanned {
+            fields: Fields::Row(self.cells.under(self.own_names())),
             text: self.without_check(self.cells.row()).as_bytes(),
             line: self.line,
         })))
@@ -213,31 +219,22 @@ impl Table {
             .doubt_at_end(&self.name)
             .into_iter()
             .chain(footer)
+            .chain(self.quotes.doubts())
+            .chain(self.width.doubt(&self.name))
             .collect()
     }
 
-    fn check_width(&mut self) -> Result<(), Problem> {
+    #[cold]
+    fn wrong_width(&mut self, expected: usize) -> Problem {
         let found = self.cells.iter().len();
-        if self.names.is_empty() {
-            self.names = (0..found).map(numbered).collect();
-        }
-        let fits = self
-            .width
-            .map_or(found >= self.named_width, |width| found == width);
-        if (fits || self.has_short_rows) && self.cells.used() <= self.names.len() {
-            self.width = Some(found);
-            return Ok(());
-        }
-        let expected = self
-            .width
-            .filter(|width| *width != found)
-            .unwrap_or(self.names.len());
         let mut advice = String::from(if found > expected {
             "a cell that contains the delimiter needs quotes"
         } else {
             "if the table ends here, add `--footer TEXT` with the start of this line; if the missing cells are empty, add `--short-rows`"
         });
-        if self.width.is_none() {
+        if self.cells.misquoted.is_some() {
+            advice = self.cells.advice_on_quotes().to_owned();
+        } else if self.width.first.is_none() {
             advice += &format!(
                 "; if line {} is not the header, use `--skip-lines COUNT`",
                 self.layout.skipped_lines + 1
@@ -259,7 +256,31 @@ impl Table {
             text: row.into(),
             reason,
         });
-        Err(Problem::Malformed(text))
+        Problem::Malformed(text)
+    }
+
+    #[inline]
+    fn check_quotes(&mut self) {
+        if let Some(index) = self.cells.misquoted {
+            self.quotes
+                .note_misquoted(&self.cells, index, &self.name, self.line);
+        }
+        if self.window.line() == self.line + 1 {
+            return;
+        }
+        self.joined_rows += 1;
+        if let Some(delimiter) = self.layout.delimiter.map(char::from) {
+            let mut names = self
+                .header
+                .iter()
+                .flat_map(|header| header.split(delimiter).skip(1));
+            let separator = Separator {
+                delimiter,
+                has_space: names.any(|name| name.starts_with(' ')),
+            };
+            self.quotes
+                .note_lines(&self.cells, separator, &self.name, self.line);
+        }
     }
 
     /// Reads the next row that holds data. Returns false at the end.
@@ -275,20 +296,21 @@ impl Table {
             self.window
                 .check_gap(skipped_bytes)
                 .map_err(|error| Unusable::read(&place, &error))?;
-            let length = self
-                .window
-                .line_length(input)
-                .map_err(|error| Unusable::read(&place, &error))?;
-            if self.window.bytes().is_empty() {
-                return if self.cells.continues() {
-                    Err(Unusable::file(place, Flaw::StrayQuote.text()))
-                } else {
-                    Ok(false)
-                };
-            }
-            let line = self.charset.decode(&self.window.bytes()[..length]).map_err(|problem| {
-                Unusable::file(&place, format!("{problem}; name the encoding, as in `--encoding windows-1251` or `--encoding shift_jis`"))
-            })?;
+            let (line, length) = match self.batch.take_line(self.window.bytes(), &mut self.charset)
+            {
+                Some(line) => (Cow::Borrowed(line), line.len()),
+                None => {
+                    let length = self.window.line_length(input);
+                    let length = length.map_err(|error| Unusable::read(&place, &error))?;
+                    if self.window.bytes().is_empty() && self.cells.continues() {
+                        return Err(Unusable::file(place, self.cells.explain(Flaw::StrayQuote)));
+                    } else if self.window.bytes().is_empty() {
+                        return Ok(false);
+                    }
+                    let bytes = &self.window.bytes()[..length];
+                    (self.charset.decode_at(bytes, &place)?, length)
+                }
+            };
             if let Some(footer) = &mut self.footer
                 && !self.cells.continues()
                 && footer.includes(&line)
@@ -300,7 +322,7 @@ impl Table {
             }
             self.cells
                 .push_line(&line)
-                .map_err(|flaw| Unusable::file(&place, flaw.text()))?;
+                .map_err(|flaw| Unusable::file(&place, self.cells.explain(flaw)))?;
             self.window.skip_line(length);
             if self.cells.continues() {
                 continue;
@@ -325,7 +347,6 @@ impl Table {
                 self.repeated_headers += 1;
             } else {
                 self.line = start;
-                self.joined_rows += u64::from(self.window.line() > start + 1);
                 return Ok(true);
             }
             skipped_bytes += length + 1;
@@ -333,21 +354,21 @@ impl Table {
     }
 
     /// Whether the row is a header again, in any case and order.
+    #[inline]
     fn has_only_names(&self) -> bool {
-        let mut named = self.names[..self.named_width]
-            .iter()
-            .filter(|name| !name.starts_with(NUMBERED));
-        let is_in_row = |name: &String| {
-            self.cells
-                .iter()
-                .any(|cell| name.eq_ignore_ascii_case(cell))
-        };
-        let is_same = self.header.as_deref() == Some(self.cells.row());
-        self.named_width > 1
-            && (is_same
-                || self.named_width <= MAX_COMPARED_NAMES
-                    && named.clone().all(is_in_row)
-                    && named.nth(1).is_some())
+        let is_in_row = |index: usize| self.cells.contains(&self.names[index]);
+        self.width.named > 1
+            && (self.header.as_deref() == Some(self.cells.row())
+                || self.longest_name.is_some_and(is_in_row) && self.has_all_names())
+    }
+
+    #[cold]
+    fn has_all_names(&self) -> bool {
+        let names = &self.names[..self.width.named];
+        let mut named = names.iter().filter(|name| !name.starts_with(NUMBERED));
+        names.len() <= MAX_COMPARED_NAMES
+            && named.clone().all(|name| self.cells.contains(name))
+            && named.nth(1).is_some()
     }
 
     pub(super) fn notes(&self) -> Vec<String> {
