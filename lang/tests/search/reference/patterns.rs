@@ -13,7 +13,9 @@ use super::{Result, Stop};
 fn has_var(pattern: &Pattern) -> bool {
     match &pattern.kind {
         PatternKind::Var(_) => true,
-        PatternKind::Tuple(parts) => parts.iter().any(has_var),
+        PatternKind::Tuple(parts)
+        | PatternKind::Call(_, parts)
+        | PatternKind::Variant(_, _, parts) => parts.iter().any(has_var),
         PatternKind::Record(_, fields) => fields.iter().any(|it| has_var(&it.1)),
         _ => false,
     }

@@ -107,7 +107,12 @@ impl<'p> Runner<'p> {
                 self.fail_on_errors();
             }
             self.evaluator.steps_left = self.budget;
+            let before = self.evaluator.locals.clone();
             let result = self.step(number, step);
+            // A step that fails changes no variable, even if it has added the key of an entry.
+            if matches!(result, Err(Stop::Error(_))) && matches!(step, StepKind::Assign(_)) {
+                self.evaluator.locals = before;
+            }
             self.receive_vars();
             match result {
                 Ok(true) => {}
