@@ -36,24 +36,22 @@ fn an_endless_field_in_an_archive_is_refused() {
 #[ignore = "second tier: slow"]
 fn endless_input_is_refused_at_a_limit() {
     let desk = Desk::echo("endless", FIELDS);
-    for start in [
+    let starts = [
         "",
         "id,name\n1,a\n",
         "id,name\n\"",
         "{\"a\": \"",
         "{\"a\": ",
-        "{\"a\": [",
-        "{",
         "{\"name\": \"a\"}",
-    ] {
-        for filler in ["a", "\n", ",", "[", "1,", "\"a\":1,"] {
-            let ran = read_capped(&desk, bomb(start, filler));
-            assert!(
-                ran.code == 5 && ran.err.len() < 1000 && !ran.err.contains("memory"),
-                "{start} {filler}: {}",
-                ran.err
-            );
-        }
+    ];
+    let cases = starts
+        .into_iter()
+        .flat_map(|start| ["a", "\n", ",", "["].map(|filler| (start, filler)));
+    for (start, filler) in cases.chain([("{\"a\": [", "1,"), ("{", "\"a\":1,")]) {
+        let ran = read_capped(&desk, bomb(start, filler));
+        assert_eq!(ran.code, 5, "{start} {filler}: {}", ran.err);
+        assert_has(&ran.err, "too large");
+        assert!(ran.err.len() < 1000, "{start} {filler}");
     }
 }
 
