@@ -444,15 +444,11 @@ fn write_length(micros: i64, out: &mut String) {
     confirm(crate::time::duration(&out[start..]) == Some(micros));
 }
 
-/// A length of time for a message, such as `1h 30m`.
+/// A length of time for a message, such as `1h30m`.
 pub fn length(micros: u64) -> String {
-    const DAY: u64 = 86_400 * SECOND as u64;
-    let rest = humantime::format_duration(std::time::Duration::from_micros(micros % DAY));
-    match (micros / DAY, micros % DAY) {
-        (0, _) => rest.to_string(),
-        (days, 0) => format!("{days}d"),
-        (days, _) => format!("{days}d {rest}"),
-    }
+    let mut text = String::new();
+    write_length(i64::try_from(micros).unwrap_or(i64::MAX), &mut text);
+    text
 }
 
 #[cfg(test)]

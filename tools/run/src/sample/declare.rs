@@ -249,7 +249,11 @@ impl<'s> Declarations<'s> {
             "//! Reads files like {}. Delete the fields that you do not need: a run skips them.\n\n",
             cited(file)
         );
-        for (ty, module) in [("Date", "date"), ("Decimal", "decimal")] {
+        for (ty, module) in [
+            ("Date", "date"),
+            ("Decimal", "decimal"),
+            ("Decimal", "decimal_text"),
+        ] {
             if self.leaves.iter().any(|leaf| leaf.verdict.ty == ty) {
                 source += &format!("use std.{module}\n");
             }
