@@ -255,6 +255,10 @@ impl<'a> Snapshot<'a> {
         compared.or_else(|problem| self.give_up(problem))
     }
 
+    fn write(&mut self, line: &str) -> Result<(), Failed> {
+        self.write_formatted(|_| Ok(line.to_owned())).map(drop)
+    }
+
     /// Returns the lines in the format of the comparison.
     fn write_formatted(
         &mut self,
