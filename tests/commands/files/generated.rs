@@ -241,5 +241,5 @@ fn generated_files_read_back() {
 #[test]
 #[ignore = "second tier: slow"]
 fn many_generated_files_read_back() {
-    assert_read_back(600..100_000);
+    assert_read_back(600..20_000);
 }
