@@ -28,7 +28,7 @@ impl Sum {
         self.crc.update(bytes);
     }
 
-    fn value(&self) -> (u64, u32) {
+    pub(crate) fn value(&self) -> (u64, u32) {
         (self.bytes, self.crc.clone().finalize())
     }
 }

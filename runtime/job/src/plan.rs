@@ -1,5 +1,6 @@
 //! A [`Job`] that has been checked against its programs: all that one side of a run starts from.
 
+use crate::commit::Sum;
 use crate::doubts::Policy;
 use crate::feed::{Reading, Source};
 use crate::job::{Job, find_process};
@@ -20,6 +21,8 @@ use pasc_traces::spelling::times;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use pasc_vm::types::{Type, TypeTable};
+use std::fs::File;
+use std::io;
 use std::path::{Path, PathBuf};
 
 pub struct Plan {
@@ -52,12 +55,36 @@ pub struct Plan {
 pub struct ResultFile {
     pub path: PathBuf,
     pub printing: Printing,
+    /// If its name has the number of the run: its name in the next run.
+    pub(crate) successor: Option<PathBuf>,
 }
 
 impl ResultFile {
     /// A device or a pipe is written to, and not replaced.
     pub(crate) fn is_device(&self) -> bool {
         names_descriptor(&self.path) || self.path.metadata().is_ok_and(|found| !found.is_file())
+    }
+
+    /// Somebody may have acted on a numbered result, so only the same bytes can replace it. Otherwise the state is older than its results.
+    pub(crate) fn protect_numbered(&self, new: &Sum) -> Result<(), Failed> {
+        let Some(successor) = &self.successor else {
+            return Ok(());
+        };
+        let mut old = Sum::default();
+        let differs =
+            match File::open(&self.path).and_then(|mut file| io::copy(&mut file, &mut old)) {
+                Ok(_) => old.value() != new.value(),
+                Err(error) if error.kind() == io::ErrorKind::NotFound => false,
+                Err(error) => return Err(Failed::read(self.path.display(), &error)),
+            };
+        if !differs && !successor.exists() {
+            return Ok(());
+        }
+        Err(Failed::file(
+            if differs { &self.path } else { successor }.display(),
+            "this result is from a run that the state does not have\n   \
+             = if that run has failed or you have taken it back, move this file and all later ones away; otherwise, restore the latest state",
+        ))
     }
 
     /// Refuses to replace a file that holds something else than earlier results.
@@ -148,6 +175,7 @@ impl Plan {
         let results = job.outputs.iter().map(|output| {
             Ok(ResultFile {
                 path: output.file.clone(),
+                successor: None,
                 printing: printing(output.format, vec![output.message.clone()], &output.args)?,
             })
         });

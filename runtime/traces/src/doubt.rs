@@ -34,6 +34,8 @@ causes! {
     SkippedTable = "skipped-table",
     /// A file has no bytes.
     EmptyFile = "empty-file",
+    /// A table ends inside a line, and without its footer.
+    CutOff = "cut-off",
     /// A file with checksums was changed or cut off.
     WrongChecksum = "wrong-checksum",
     /// A message to `self` was not delivered.
@@ -56,6 +58,8 @@ causes! {
     ChangedFile = "changed-file",
     /// A file is one that the state has, with more records.
     GrownFile = "grown-file",
+    /// A run that was taken back had counted a file that is now gone.
+    MissingFile = "missing-file",
     /// The state has all files already.
     NothingNew = "nothing-new",
     /// A record is older than the one before it, and the program depends on the time.

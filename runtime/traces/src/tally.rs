@@ -9,6 +9,7 @@ use std::rc::Rc;
 #[derive(Default)]
 pub(crate) struct Tally {
     pub(crate) bytes: u64,
+    pub(crate) ends_inside_line: bool,
     hasher: Option<Sha256>,
     pub(crate) checks: Follower,
 }
@@ -39,6 +40,10 @@ impl Read for Tallied {
         let count = self.source.read(buffer)?;
         let tally = &mut *self.tally.borrow_mut();
         tally.bytes += count as u64;
+        if let Some(last) = buffer[..count].last() {
+            // In UTF-16, a line can end with a zero.
+            tally.ends_inside_line = !b"\n\r\0".contains(last);
+        }
         if let Some(hasher) = &mut tally.hasher {
             hasher.update(&buffer[..count]);
         }

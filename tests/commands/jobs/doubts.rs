@@ -244,3 +244,34 @@ fn the_manual_has_every_cause() {
         assert_has(&manual, &format!("| `{}` |", cause.name()));
     }
 }
+
+#[test]
+fn a_table_that_is_cut_off_before_its_footer() {
+    let options = "--as Row --footer Total";
+    raises(
+        "cut-off",
+        "export it again",
+        0,
+        [ADD, RISING.trim_end(), options],
+        [ADD, &format!("{RISING}Total,3"), options],
+    );
+}
+
+#[test]
+fn rows_below_the_footer_unlike_the_first_or_without_any_above() {
+    let options = "--as Row --footer Total,";
+    let rows = "2030-01-01,1,a,b\n2030-01-02,2,,\n";
+    for lost in [
+        format!("at,n,x,y\nTotal,3,,\n{rows}"),
+        format!("at,n,x,y\n{rows}Total,3,,\n2030-01-03,4,,\n"),
+    ] {
+        let quoted = format!("at,n,x,y\n{rows}\"Total\",\"3\",,\nAverage,2,,\n");
+        raises(
+            "skipped-table",
+            "goes on here",
+            0,
+            [ADD, &lost, options],
+            [ADD, &quoted, options],
+        );
+    }
+}

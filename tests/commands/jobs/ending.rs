@@ -104,3 +104,16 @@ fn a_full_state_and_a_timer_at_its_limit_are_reported_once() {
         &["failed 1"],
     );
 }
+
+#[test]
+fn no_setting_accepts_a_report_that_has_failed() {
+    let desk = Desk::sums("failed_report");
+    desk.must("run");
+    desk.write(
+        "main.pasc",
+        SUMS.replace("Count { rows }", "Count { rows: 1 / (rows - 3) }"),
+    );
+    let ran = desk.fails("run --allow failed", 3, &["division by zero"]);
+    assert!(!ran.err.contains("accepts this"), "{}", ran.err);
+    assert_eq!(desk.text("totals.csv"), TOTALS);
+}

@@ -15,6 +15,8 @@ use std::rc::Rc;
 
 const MAX_PIPE_BYTES: usize = 1 << 30;
 const MAX_HEADER_BYTES: u64 = 1 << 20;
+const PIECE_BYTES: u64 = 1 << 16;
+const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// The bytes of a file after unpacking.
 #[derive(Clone, PartialEq)]
@@ -39,6 +41,32 @@ impl Content {
 
     pub(super) fn read(open: &Opener, path: &Path) -> io::Result<Content> {
         Content::of(unpack(open(path)?)?)
+    }
+
+    /// The digest without a byte order mark, carriage returns, quotes and the end of the last line.
+    pub(super) fn text_digest(open: &Opener, path: &Path) -> io::Result<String> {
+        let mut input = unpack(open(path)?)?;
+        let mut hasher = Sha256::new();
+        let mut text = Vec::new();
+        input
+            .by_ref()
+            .take(BYTE_ORDER_MARK.len() as u64)
+            .read_to_end(&mut text)?;
+        if text == BYTE_ORDER_MARK {
+            text.clear();
+        }
+        loop {
+            let count = input.by_ref().take(PIECE_BYTES).read_to_end(&mut text)?;
+            text.retain(|byte| !b"\r\"".contains(byte));
+            // This may be the end of the last line.
+            let line_end = text.pop_if(|byte| *byte == b'\n');
+            hasher.update(&text);
+            if count == 0 {
+                return Ok(json::hex(&hasher.finalize()));
+            }
+            text.clear();
+            text.extend(line_end);
+        }
     }
 
     /// Whether this is an earlier file with more records: at its end, or below its first line if the newest come first.

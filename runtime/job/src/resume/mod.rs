@@ -8,7 +8,7 @@ mod survey;
 use crate::commit::Draft;
 use crate::job::{Job, numbered, previous};
 use crate::plan::{Delivery, Plan};
-use crate::state::format::{self, CountedFile, Header};
+use crate::state::format::{self, Header};
 use crate::state::{self, Carried, DAMAGED, Places, refusal, replaced, still_changing, way_back};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
@@ -55,7 +55,7 @@ pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Resu
     twice(DAMAGED.0, |side| {
         let ((places, old), survey) = parts.next().ok_or(DAMAGED)?;
         let plan = &mut plans[side];
-        let carried = carried(jobs[side], plan, places, old, survey.expected.clone());
+        let carried = carried(jobs[side], plan, places, old, &survey);
         continue_from(carried, survey, plan);
         Ok::<_, Failed>(())
     })?;
@@ -73,7 +73,11 @@ fn continue_from(carried: Carried, survey: Survey, plan: &mut Plan) {
         plan.resumed_at = Some(carried.old.time);
     }
     for result in &mut plan.results {
-        result.path = numbered(&result.path, carried.next.runs);
+        let path = numbered(&result.path, carried.next.runs);
+        if path != result.path {
+            result.successor = Some(numbered(&result.path, carried.next.runs + 1));
+            result.path = path;
+        }
     }
     if !survey.has_news && plan.delivery == Delivery::Commit {
         // Only the doubts are left to report.
@@ -164,13 +168,7 @@ fn read_image(places: &[Places; 2], headers: &[Header; 2]) -> Result<Option<Imag
     Ok(Some(image))
 }
 
-fn carried(
-    job: &Job,
-    plan: &Plan,
-    places: Places,
-    old: Header,
-    expected: Vec<Vec<CountedFile>>,
-) -> Carried {
+fn carried(job: &Job, plan: &Plan, places: Places, old: Header, survey: &Survey) -> Carried {
     let subject = &plan.subjects[0];
     let mut params = BTreeMap::new();
     for param in &subject.program.params {
@@ -191,11 +189,13 @@ fn carried(
             job: job_name(job),
             runs: old.runs + 1,
             params,
+            empty_files: survey.empty_files.clone(),
+            later_files: Vec::new(),
             ..old.clone()
         },
         places,
         old,
-        expected,
+        expected: survey.expected.clone(),
     }
 }
 

@@ -3,11 +3,12 @@
 //! | the state has | the file is |
 //! | --- | --- |
 //! | its content, under its name | skipped |
-//! | its content, under another name | skipped, with a doubt |
+//! | its text, under another name or saved in another way | skipped, with a doubt |
 //! | other content under its name | read, with a doubt unless the input reuses names and the file has not just grown |
 //! | neither | read |
 
 use super::content::{Content, has_records, is_pipe};
+use crate::feed::Source;
 use crate::file::patterns::resolved;
 use crate::job::Job;
 use crate::plan::Plan;
@@ -21,6 +22,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
+use std::time::SystemTime;
 
 /// The name of every pipe.
 const PIPE: &str = "-";
@@ -34,25 +36,38 @@ pub(super) struct Survey {
     pub(super) expected: Vec<Vec<CountedFile>>,
     pub(super) doubts: Vec<Doubt>,
     pub(super) has_news: bool,
+    pub(super) empty_files: Vec<(String, SystemTime)>,
     skipped: Vec<String>,
 }
 
-/// The files of the state, and the earlier ones of the present input.
+/// Files, by what they can have in common with another.
 #[derive(Clone, Default)]
 struct Known {
-    by_digest: BTreeMap<String, CountedFile>,
+    by_text: BTreeMap<String, CountedFile>,
     /// The latest file in each place.
     by_place: BTreeMap<PathBuf, CountedFile>,
     places_and_digests: BTreeSet<(PathBuf, String)>,
 }
 
 impl Known {
-    fn add(&mut self, place: PathBuf, file: CountedFile) {
+    fn add(&mut self, folder: &Path, file: &CountedFile) {
+        let place = place_of(folder, &file.file);
         self.places_and_digests
             .insert((place.clone(), file.sha256.clone()));
         self.by_place.insert(place, file.clone());
-        self.by_digest.insert(file.sha256.clone(), file);
+        self.by_text.insert(file.text_sha256.clone(), file.clone());
     }
+}
+
+/// What the survey of one input works with.
+struct Scope<'a> {
+    open: &'a Opener,
+    plan: &'a Plan,
+    header: &'a Header,
+    source: &'a Source,
+    reuses_name: bool,
+    /// The files of the state, and the earlier ones of this input.
+    known: Known,
 }
 
 impl Survey {
@@ -61,51 +76,36 @@ impl Survey {
         let open = reading.opener(Rc::new(intake::open));
         let mut counted = Known::default();
         for file in &header.files {
-            counted.add(place_of(&reading.folder, &file.file), file.clone());
+            counted.add(&reading.folder, file);
         }
         let mut survey = Survey::default();
         for (input, source) in job.inputs.iter().zip(&reading.sources) {
-            if input.history.repeats {
-                survey.files.push(source.files.clone());
-                survey.expected.push(Vec::new());
-                continue;
-            }
-            let mut known = counted.clone();
+            let mut scope = Scope {
+                open: &open,
+                plan,
+                header,
+                source,
+                reuses_name: input.history.reuses_name,
+                known: counted.clone(),
+            };
             let mut files = Vec::new();
             let mut expected = Vec::new();
             for path in &source.files {
-                let unreadable = |error| Failed::read(shown(path, "stdin"), &error);
-                let content = Content::read(&open, path).map_err(unreadable)?;
-                let name = name_of(&reading.folder, path);
-                let place = place_of(&reading.folder, &name);
-                if survey.skips(&known, path, &place, &content) {
-                    continue;
-                }
-                let file = CountedFile {
-                    file: name,
-                    run: header.runs + 1,
-                    records: 0,
-                    bytes: content.bytes,
-                    sha256: content.sha256.clone(),
-                };
-                if let Some(earlier) = known.by_place.get(&place) {
-                    let is_reused = input.history.reuses_name || file.file == PIPE;
-                    let doubt = changed(&open, path, &content, earlier, is_reused);
-                    survey.doubts.extend(doubt.map_err(unreadable)?);
-                }
-                if has_records(&open, path, source, plan.subjects[0].whose()) {
-                    known.add(place, file.clone());
-                    survey.has_news = true;
-                } else {
-                    // The state does not remember such a file, so only its position tells a quiet day from an old one.
-                    survey.has_news |= Some(path) == source.files.last();
+                if !input.history.repeats {
+                    let unreadable = |error| Failed::read(shown(path, "stdin"), &error);
+                    let Some(file) = survey.examine(&mut scope, path).map_err(unreadable)? else {
+                        continue;
+                    };
+                    expected.push(file);
                 }
                 files.push(path.clone());
-                expected.push(file);
             }
             survey.files.push(files);
             survey.expected.push(expected);
         }
+        survey.look_for(&header.later_files, &reading.folder);
+        // After going back, the results are still those of the run that was taken back.
+        survey.has_news |= !header.later_files.is_empty();
         if !survey.has_news {
             let text = "there is nothing new to count; check that the latest export has arrived";
             survey.doubts.push(Doubt::new(Cause::NothingNew, text));
@@ -113,25 +113,80 @@ impl Survey {
         Ok(survey)
     }
 
-    fn skips(&mut self, known: &Known, path: &Path, place: &Path, content: &Content) -> bool {
-        let Some(earlier) = known.by_digest.get(&content.sha256) else {
-            return false;
+    /// Returns `None` for a file that must be skipped.
+    fn examine(&mut self, scope: &mut Scope, path: &Path) -> io::Result<Option<CountedFile>> {
+        let folder = &scope.plan.reading.folder;
+        let content = Content::read(scope.open, path)?;
+        let name = name_of(folder, path);
+        let place = place_of(folder, &name);
+        let identity = (place.clone(), content.sha256.clone());
+        if name != PIPE && scope.known.places_and_digests.contains(&identity) {
+            self.skipped.push(shown(path, "stdin"));
+            return Ok(None);
+        }
+        let file = CountedFile {
+            file: name,
+            run: scope.header.runs + 1,
+            records: 0,
+            bytes: content.bytes,
+            sha256: content.sha256.clone(),
+            text_sha256: Content::text_digest(scope.open, path)?,
         };
-        let name = shown(path, "stdin");
-        let is_same_file = known
-            .places_and_digests
-            .contains(&(place.to_owned(), content.sha256.clone()));
-        if is_same_file && place != PIPE {
-            self.skipped.push(name);
-        } else {
+        if let Some(earlier) = scope.known.by_text.get(&file.text_sha256) {
             let text = format!(
-                "{name} has the same content as {} in run {}, and must not count again; leave it out",
+                "{} has the same content as {} in run {}, and must not count again; leave it out",
+                shown(path, "stdin"),
                 shown(Path::new(&earlier.file), "stdin"),
                 earlier.run
             );
             self.doubts.push(Doubt::new(Cause::CopiedFile, text));
+            return Ok(None);
         }
-        true
+        if let Some(earlier) = scope.known.by_place.get(&place) {
+            let is_reused = scope.reuses_name || file.file == PIPE;
+            self.doubts
+                .extend(changed(scope.open, path, &content, earlier, is_reused)?);
+        }
+        if has_records(
+            scope.open,
+            path,
+            scope.source,
+            scope.plan.subjects[0].whose(),
+        ) {
+            scope.known.add(folder, &file);
+            self.has_news = true;
+        } else if file.file == PIPE {
+            self.has_news = true;
+        } else {
+            // Only the time at which it was written tells one quiet day from the next.
+            let empty = (file.file.clone(), path.metadata()?.modified()?);
+            self.has_news |= !scope.header.empty_files.contains(&empty);
+            self.empty_files.push(empty);
+        }
+        Ok(Some(file))
+    }
+
+    /// Each file of a run that was taken back must come again, under its name or with its content.
+    fn look_for(&mut self, later_files: &[CountedFile], folder: &Path) {
+        if later_files.is_empty() {
+            return;
+        }
+        let mut new = Known::default();
+        for file in self.expected.iter().flatten() {
+            new.add(folder, file);
+        }
+        for file in later_files {
+            if !new.by_text.contains_key(&file.text_sha256)
+                && !new.by_place.contains_key(&place_of(folder, &file.file))
+            {
+                let text = format!(
+                    "run {} was taken back, but its file {} is missing; put it back, unless its records must no longer count",
+                    file.run,
+                    shown(Path::new(&file.file), "stdin")
+                );
+                self.doubts.push(Doubt::new(Cause::MissingFile, text));
+            }
+        }
     }
 
     pub(super) fn note(&self) -> Option<String> {
@@ -161,7 +216,8 @@ fn changed(
     let run = earlier.run;
     if content.extends(earlier, open, path)? {
         let text = format!(
-            "{name} has only grown since run {run}, so its earlier records would count twice; put the new ones into a file of their own"
+            "{name} has only grown since run {run}, so its earlier records would count twice\n   \
+             = if it was incomplete then, go back to a state from before run {run}; otherwise, put the new records into a file of their own"
         );
         return Ok(Some(Doubt::new(Cause::GrownFile, text)));
     }

@@ -11,7 +11,7 @@ mod timeline;
 
 use crate::feed::Feed;
 use crate::options::schedule::TimersBy;
-use crate::plan::Plan;
+use crate::plan::{Delivery, Plan};
 use crate::state::format::Header;
 use next::Phase;
 use pasc_console::exit::Failed;
@@ -178,6 +178,15 @@ impl<'a> Schedule<'a> {
     /// Whether the present input is `on end`, or follows from it.
     pub fn is_ending(&self) -> bool {
         matches!(self.phase, Phase::Ending(_))
+    }
+
+    /// Whether the present input is `on end` itself, in a run that must deliver whole results.
+    pub(crate) fn is_end_of_job(&self) -> bool {
+        let plan = self.plan;
+        self.is_ending()
+            && self.counts.consequences == 1
+            && plan.policy.is_strict
+            && plan.delivery != Delivery::Withhold
     }
 
     /// The records that it took to get here. A record that has not run yet can already have set the time.

@@ -27,6 +27,8 @@ pub(crate) struct Timeline {
     falls: u64,
     /// Whether one input has started before another had ended.
     has_overlap: bool,
+    /// Whether a record was older than the state of a job.
+    precedes_state: bool,
 }
 
 impl Timeline {
@@ -66,6 +68,7 @@ impl Timeline {
         let earliest = if takes_late { self.now } else { self.start };
         if time < earliest {
             self.late += 1;
+            self.precedes_state |= self.is_continued && time < self.start;
             if earliest - time > self.latest.0 {
                 self.latest = (earliest - time, feed.place());
             }
@@ -95,14 +98,14 @@ impl Timeline {
     }
 
     fn advice(&self) -> &'static str {
-        if self.falls > 3 * self.rises {
+        if self.precedes_state {
+            "\n   = the state has newer records; to count the files in order, go back to an earlier state"
+        } else if self.falls > 3 * self.rises {
             "\n   = the newest records seem to come first; `--order newest-first` puts them in order"
         } else if self.has_overlap {
             "\n   = to merge inputs by time, put them next to each other, and give each an `--order`, such as `--order time`"
         } else if self.now > self.start || self.falls > 0 {
             "\n   = `--order time` sorts the records"
-        } else if self.is_continued {
-            "\n   = the state has records that are newer; to count the files in order, go back to an earlier state"
         } else {
             ""
         }

@@ -18,6 +18,7 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::io::{self, Read, Write};
 use std::path::Path;
+use std::time::SystemTime;
 
 const MAGIC: [u8; 4] = *b"PSCJ";
 pub const FORMAT: u32 = 1;
@@ -34,6 +35,10 @@ pub struct Header {
     /// The values of all parameters in the last run, as source code.
     pub params: BTreeMap<String, String>,
     pub files: Vec<CountedFile>,
+    /// The inputs of the last run that had no records, each with the time at which it was written.
+    pub(crate) empty_files: Vec<(String, SystemTime)>,
+    /// In a `.previous`: the files that the run after it has counted.
+    pub(crate) later_files: Vec<CountedFile>,
     /// These three are also in the snapshot, and tie it to its header.
     pub(crate) last_input: u64,
     pub(crate) outputs: u64,
@@ -51,6 +56,8 @@ pub struct CountedFile {
     /// The length and the digest after unpacking.
     pub bytes: u64,
     pub sha256: String,
+    /// The digest without what changes when an editor or a spreadsheet saves the same text again.
+    pub(crate) text_sha256: String,
 }
 
 /// Why a file cannot be used as a state.
@@ -78,16 +85,20 @@ pub fn is_state(path: &Path) -> bool {
     path.is_file() && read_magic().is_ok() && magic == MAGIC
 }
 
+pub(crate) fn write_header(out: &mut dyn Write, header: &Header) -> io::Result<()> {
+    let json = serde_json::to_vec(header)?;
+    let length = (json.len() as u64).to_le_bytes();
+    let mut bytes = [&MAGIC[..], &FORMAT.to_le_bytes(), &length, &json].concat();
+    bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
+    out.write_all(&bytes)
+}
+
 pub(crate) fn write(
     out: &mut dyn Write,
     header: &Header,
     (head, words, tail): (Head, &[u64], Tail),
 ) -> io::Result<()> {
-    let json = serde_json::to_vec(header)?;
-    let length = (json.len() as u64).to_le_bytes();
-    let mut bytes = [&MAGIC[..], &FORMAT.to_le_bytes(), &length, &json].concat();
-    bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
-    out.write_all(&bytes)?;
+    write_header(out, header)?;
     let mut writer = stream::Writer::new(out, head);
     writer.write(words)?;
     writer.finish(&tail).map(drop)

@@ -51,6 +51,20 @@ impl World<'_> {
                 Doubt::new(Cause::Refused, text)
             }
             Rejection::Failed(error) => {
+                if self.schedule().is_end_of_job() {
+                    let advice =
+                        limits::advice(error.code, limits).map(|advice| format!("\n   = {advice}"));
+                    let text = format!(
+                        "{place}: {}{}",
+                        error_text(error),
+                        advice.unwrap_or_default()
+                    );
+                    // No setting accepts this, because the whole report would be missing.
+                    return agreed(&mut self.sides, "a doubt", |side| {
+                        side.tally.add(Cause::Failed);
+                        Err(Failed::new(Code::Runtime, text.clone()))
+                    });
+                }
                 // Once the state is full, every later record may find it so.
                 if error.code == ErrorCode::StateFull && std::mem::replace(&mut self.was_full, true)
                 {

@@ -105,7 +105,10 @@ impl World<'_> {
         for (index, result) in self.schedule().plan.results.iter().enumerate() {
             self.write_result(index)?;
             match (&self.drafts[index], self.sides.last()) {
-                (Some(draft), Some(side)) => draft.seal(&side.results[index].sum)?,
+                (Some(draft), Some(side)) => {
+                    draft.seal(&side.results[index].sum)?;
+                    result.protect_numbered(&side.results[index].sum)?;
+                }
                 _ => whole_file(&result.path, &self.take_result(index)?)?,
             }
         }

@@ -12,8 +12,9 @@ use crate::state::{self, Carried};
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use std::fs::File;
-use std::io;
+use std::io::{self, BufReader};
 
+const BUFFER_BYTES: usize = 1 << 20;
 const DAMAGED: Damaged = Damaged("the new state");
 
 impl<'a> World<'a> {
@@ -25,7 +26,6 @@ impl<'a> World<'a> {
 
     /// Writes the drafts of the new state and of its predecessor, and verifies them.
     pub(super) fn draft_state(&mut self) -> Result<(), Failed> {
-        let [first, last] = self.carried()?;
         let mut headers = Vec::new();
         agreed(&mut self.sides, DAMAGED.0, |side| {
             let header = side.schedule.header()?;
@@ -40,28 +40,40 @@ impl<'a> World<'a> {
         }
         draft.fill(|out| format::write(out, &headers[0], snapshot))?;
         seal(draft, &headers[headers.len() - 1])?;
-        if first.places.starts_empty {
+        if self.carried()?[0].places.starts_empty {
             return Ok(());
         }
-        let old = &first.places.old;
-        let mut source = File::open(old).map_err(|error| Failed::read(old.display(), &error))?;
-        let paths = [first, last].map(|carried| previous(&carried.places.new));
+        self.draft_previous([&headers[0], &headers[headers.len() - 1]])
+    }
+
+    /// Copies the old state. Its header learns of this run's files, so that none is forgotten if somebody goes back to it.
+    fn draft_previous(&mut self, new: [&Header; 2]) -> Result<(), Failed> {
+        let carried = self.carried()?;
+        let [written, expected] = [0, 1].map(|side| Header {
+            later_files: new[side]
+                .files
+                .iter()
+                .skip(carried[side].old.files.len())
+                .cloned()
+                .collect(),
+            ..carried[side].old.clone()
+        });
+        let old = &carried[0].places.old;
+        let source = File::open(old).map_err(|error| Failed::read(old.display(), &error))?;
+        let mut source = BufReader::with_capacity(BUFFER_BYTES, source);
+        if format::read_header(&mut source).ok().as_ref() != Some(&carried[1].old) {
+            return Err(state::replaced(old));
+        }
+        let paths = carried.map(|carried| previous(&carried.places.new));
         let draft = self
             .previous_draft
             .insert(Draft::create(paths.each_ref().map(|path| &**path))?);
         draft.resemble(old)?;
         draft.fill(|out| {
-            io::copy(&mut io::BufReader::with_capacity(1 << 20, &mut source), out).map(drop)
+            format::write_header(out, &written)?;
+            io::copy(&mut source, out).map(drop)
         })?;
-        seal(draft, &last.old).map_err(|failed| {
-            match File::open(old)
-                .map_err(Flaw::from)
-                .and_then(|mut file| format::verify(&mut file))
-            {
-                Ok(header) if header == last.old => failed,
-                _ => state::replaced(old),
-            }
-        })
+        seal(draft, &expected)
     }
 
     /// The last step of a run.

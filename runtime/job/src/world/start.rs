@@ -134,7 +134,10 @@ fn take_over<'a>(
         };
         let ways_back =
             "use a state from before that version, or correct the newer version of the program";
-        let why = error.to_string().replace(WAYS_BACK, ways_back);
+        let mut why = error.to_string().replace(WAYS_BACK, ways_back);
+        if matches!(error, RecoverError::Upgrade(_)) {
+            why += "\n   = a `migration` can convert old data; docs/operating/deploying-programs.md has the rules";
+        }
         Failed::new(
             code,
             format!("{} cannot take over {path}: {why}", subject.name),

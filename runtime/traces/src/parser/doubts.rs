@@ -41,7 +41,8 @@ impl Parser<'_> {
                 self.doubts
                     .extend(self.present.wrong_checksum(name, u64::MAX));
             }
-            self.doubts.extend(records.doubts_at_end());
+            let ends_inside_line = self.present.tally.borrow().ends_inside_line;
+            self.doubts.extend(records.doubts_at_end(ends_inside_line));
             if self.number == 0 && bytes > 0 {
                 self.notes.push(format!("note: {name} has no records"));
             }

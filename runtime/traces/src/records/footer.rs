@@ -6,16 +6,22 @@ use super::totals::is_label;
 use super::{TableOptions, counted};
 use crate::doubt::{Cause, Doubt};
 
+/// How many rows show what a row of the table can hold.
+const SAMPLED_ROWS: u64 = 200;
+/// This many wide lines can be remarks even below a shorter table.
+const MAX_REMARKS: u64 = 5;
+
 pub(super) struct Footer {
     start: String,
     delimiter: Option<u8>,
     cells: Cells,
-    /// What the first row of the table holds.
-    kinds: Vec<Kind>,
+    rows: u64,
+    /// What the first rows of the table hold, without repeats.
+    shapes: Vec<Vec<Kind>>,
     pub(super) lines: u64,
     /// The lines after the first that are as wide as a row.
     wide_lines: u64,
-    /// The first of these that also holds what a row does.
+    /// The first line that holds what a row does, or with which the wide lines outnumber the rows.
     lost_line: Option<u64>,
 }
 
@@ -25,7 +31,8 @@ impl Footer {
             start: options.footer.clone()?,
             delimiter,
             cells: Cells::new(delimiter, options),
-            kinds: Vec::new(),
+            rows: 0,
+            shapes: Vec::new(),
             lines: 0,
             wide_lines: 0,
             lost_line: None,
@@ -33,47 +40,66 @@ impl Footer {
     }
 
     pub(super) fn note_row(&mut self, row: &Cells) {
-        if self.kinds.is_empty() {
-            self.kinds.extend(row.iter().map(kind));
+        self.rows += 1;
+        if self.rows <= SAMPLED_ROWS {
+            let shape = Vec::from_iter(row.iter().map(kind));
+            if !self.shapes.contains(&shape) {
+                self.shapes.push(shape);
+            }
         }
     }
 
     /// A footer's text may come after empty cells, and in quotes.
     pub(super) fn includes(&self, line: &str) -> bool {
         let text = line.trim_start_matches([' ', '"', self.delimiter.map_or(' ', char::from)]);
-        self.lines > 0 || line.starts_with(&self.start) || text.starts_with(&self.start)
+        let starts_in_quotes = text.split_once('"').is_some_and(|(cell, rest)| {
+            let end = self.start.strip_prefix(cell);
+            end.is_some_and(|end| rest.starts_with(end))
+        });
+        self.lines > 0
+            || line.starts_with(&self.start)
+            || text.starts_with(&self.start)
+            || starts_in_quotes
     }
 
     pub(super) fn skip(&mut self, line: &str, number: u64, width: usize, header: Option<&str>) {
         self.lines += 1;
         let cells = line.split(self.delimiter.map_or('\n', char::from));
-        let is_wide = cells.clone().count() >= width
-            && 2 * cells.filter(|cell| !cell.is_empty()).count() > width;
-        if is_wide && self.lines > 1 {
-            self.wide_lines += 1;
-            if self.lost_line.is_none() && (header == Some(line) || self.is_row(line)) {
-                self.lost_line = Some(number);
-            }
+        if self.lines == 1 || cells.clone().count() < width {
+            return;
+        }
+        self.wide_lines += u64::from(2 * cells.filter(|cell| !cell.is_empty()).count() > width);
+        let outnumbers_rows = self.wide_lines > self.rows.max(MAX_REMARKS);
+        if self.lost_line.is_none()
+            && (header == Some(line) || outnumbers_rows || self.is_row(line))
+        {
+            self.lost_line = Some(number);
         }
     }
 
     fn is_row(&mut self, line: &str) -> bool {
+        if self.cells.push_line(line).is_err()
+            || self.cells.continues()
+            || self.cells.iter().any(is_label)
+        {
+            return false;
+        }
+        let shape = Vec::from_iter(self.cells.iter().map(kind));
         // In a table of names and numbers, a remark such as `Average,5` looks like any row.
-        let is_distinct = self.kinds.first() == Some(&Kind::Value)
-            || self
-                .kinds
-                .iter()
-                .filter(|kind| **kind == Kind::Text)
-                .count()
-                > 1;
+        let texts = shape.iter().filter(|kind| **kind == Kind::Text).count();
+        let is_distinct = shape.first() == Some(&Kind::Value) || texts > 1;
+        // Without any row above it, the footer is probably in the wrong place.
         is_distinct
-            && self.cells.push_line(line).is_ok()
-            && !self.cells.continues()
-            && self.cells.iter().map(kind).eq(self.kinds.iter().copied())
-            && !self.cells.iter().any(is_label)
+            && (self.shapes.contains(&shape) || self.rows == 0 && shape.contains(&Kind::Value))
     }
 
-    pub(super) fn doubt(&self, file: &str) -> Option<Doubt> {
+    pub(super) fn doubt(&self, file: &str, ends_inside_line: bool) -> Option<Doubt> {
+        if self.lines == 0 && self.rows > 0 && ends_inside_line {
+            let text = format!(
+                "{file} seems to be cut off: it ends without its `--footer`, and its last line has no end; export it again"
+            );
+            return Some(Doubt::new(Cause::CutOff, text));
+        }
         let line = self.lost_line?;
         let text = format!(
             "{file}:{line}: the table goes on here, after `--footer` has ended it; give `--footer` a longer text, or give each table its own file"

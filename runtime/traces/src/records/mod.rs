@@ -182,9 +182,9 @@ impl Records {
         }
     }
 
-    pub(crate) fn doubts_at_end(&self) -> Vec<Doubt> {
+    pub(crate) fn doubts_at_end(&self, ends_inside_line: bool) -> Vec<Doubt> {
         match &self.format {
-            Format::Table(table) => table.doubts_at_end(),
+            Format::Table(table) => table.doubts_at_end(ends_inside_line),
             Format::Events(_) | Format::Lines(_) => Vec::new(),
         }
     }

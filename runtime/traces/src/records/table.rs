@@ -210,11 +210,11 @@ impl Table {
         Some(Doubt::new(Cause::SkippedTable, text))
     }
 
-    pub(super) fn doubts_at_end(&self) -> Vec<Doubt> {
+    pub(super) fn doubts_at_end(&self, ends_inside_line: bool) -> Vec<Doubt> {
         let footer = self
             .footer
             .as_ref()
-            .and_then(|footer| footer.doubt(&self.name));
+            .and_then(|footer| footer.doubt(&self.name, ends_inside_line));
         self.totals
             .doubt_at_end(&self.name)
             .into_iter()

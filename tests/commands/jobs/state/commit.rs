@@ -16,6 +16,13 @@ fn going_back_one_run_lets_a_corrected_file_count() {
     desk.pay("in/2.csv", "bob,1");
     desk.changes_nothing("run", 1, &["first go back to a state from before run 2"]);
     desk.copy("books.state.previous", "books.state");
+    desk.changes_nothing(
+        "run",
+        5,
+        &["totals-0002.csv: this result is from a run that the state does not have"],
+    );
+    assert_has(&desk.text("totals-0002.csv"), "bob,102.00");
+    desk.remove("totals-0002.csv");
     assert_has(
         &desk.must("run").err,
         "wrote totals-0002.csv, out/count.jsonl, books.state",
@@ -24,6 +31,30 @@ fn going_back_one_run_lets_a_corrected_file_count() {
     desk.must("run");
     assert_has(&desk.text("totals-0002.csv"), "bob,3.00");
     assert_has(&desk.text("totals-0003.csv"), "bob,5.00");
+
+    // The same bytes again, as after a kill between the renames.
+    desk.copy("books.state.previous", "books.state");
+    desk.must("run");
+    desk.remove("books.state");
+    desk.remove("books.state.previous");
+    desk.changes_nothing("run --new-state", 5, &["totals-0002.csv: this result"]);
+}
+
+#[test]
+fn going_back_forgets_no_file_and_renews_the_results() {
+    let desk = Desk::books("taken_back");
+    desk.pay("in/2.csv", "bob,100");
+    desk.must("run");
+    desk.remove("in/2.csv");
+    desk.copy("books.state.previous", "books.state");
+    desk.changes_nothing(
+        "run",
+        1,
+        &["run 2 was taken back, but its file in/2.csv is missing"],
+    );
+    desk.must("run --allow missing-file");
+    assert_eq!(desk.text("totals.csv"), TOTALS);
+    desk.changes_nothing("run", 1, &["nothing new"]);
 }
 
 #[test]

@@ -94,6 +94,21 @@ fn known_content_never_counts_again() {
 }
 
 #[test]
+fn a_file_that_was_only_saved_again_is_a_copy() {
+    let desk = Desk::books("saved_again");
+    desk.set(&format!("{BOOKS}reuses-name = true\n{OUTPUTS}"));
+    for text in [
+        PAYMENTS.replace('\n', "\r\n"),
+        PAYMENTS.replace("ann", "\"ann\""),
+        PAYMENTS.trim_end().to_owned(),
+        format!("\u{feff}{PAYMENTS}"),
+    ] {
+        desk.write("in/1.csv", text);
+        desk.changes_nothing("run", 1, &["copied-file"]);
+    }
+}
+
+#[test]
 fn a_known_name_needs_a_setting_and_must_not_just_grow() {
     let desk = Desk::books("changed");
     desk.pay("in/1.csv", "eve,1");
@@ -126,6 +141,7 @@ fn repeated_tables_and_files_without_records_are_not_remembered() {
     for quiet in ["in/2.csv", "in/3.csv"] {
         desk.write(quiet, "who,amount\n");
         desk.must("run");
+        desk.changes_nothing("run", 1, &["nothing new"]);
     }
     desk.pay("in/3.csv", "bob,1");
     desk.must("run");
