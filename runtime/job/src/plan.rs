@@ -180,6 +180,12 @@ impl Plan {
             })
         });
         let format = job.args.output.unwrap_or_default();
+        for name in &args.only {
+            let found = programs.iter().map(|program| find_message(program, name));
+            if let Some(Err(why)) = found.reduce(Result::or) {
+                return Err(Failed::usage(format!("`--only`: {why}")));
+            }
+        }
         Ok(Plan {
             mode,
             repairs: job.args.protection.repair && mode != ModeName::Plain,

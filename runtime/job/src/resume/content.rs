@@ -127,9 +127,8 @@ pub(super) fn keep_pipes(readings: [&mut Reading; 2]) -> Result<(), Failed> {
         }
         intake::open(path)
     }));
-    for index in 0..pipes[0].len() {
-        for side in 0..2 {
-            let path = &pipes[side][index];
+    for (first, second) in pipes[0].iter().zip(&pipes[1]) {
+        for (side, path) in [first, second].into_iter().enumerate() {
             let read = || {
                 Bounded::stream(open(path)?).read(MAX_PIPE_BYTES, "a pipe into a job with a state")
             };

@@ -67,7 +67,7 @@ pub(super) fn texts(original: &Program) -> [String; 2] {
         }
     }
     if !digests.is_empty() {
-        short += &section(library::TITLE, digests.into_iter());
+        short += &section(library::TITLE, digests);
     }
     text.pop();
     short.pop();
