@@ -180,7 +180,7 @@ fn malformed_lines_end_the_run_with_5_and_their_place() {
         ),
         ("{\"from\": \"p\"".to_owned(), "EOF while parsing an object"),
         ("[]".to_owned(), "expected a JSON object"),
-        ("{} {}".to_owned(), "trailing characters"),
+        ("{} 1".to_owned(), "trailing characters"),
         ("[".repeat(1000), "recursion limit"),
         ("{}".to_owned(), "the key `from` is missing"),
         ("{\"from\": \"p\"}".to_owned(), "the key `type` is missing"),

@@ -243,7 +243,7 @@ fn a_silent_corruption_is_listed_with_a_command_that_shows_it_again() {
         .find(|line| line.contains("--replay"))
         .expect("a command");
     let line = line.trim().strip_prefix("pasc ").expect("of this program");
-    assert!(line.contains("--limit call_depth=9 --self mixed"), "{line}");
+    assert!(line.contains("--self mixed --limit call_depth=9"), "{line}");
     let shell = format!("\"{}\" {line}", crate::common::executable());
     let mut again = std::process::Command::new("sh");
     let again = again

@@ -1,0 +1,130 @@
+#!/usr/bin/env python3
+"""Tries jobs under faults and at large sizes, and checks their results.
+
+`faults` runs `pasc inject --level run` on a job that sorts and writes two files, and on one that continues from a state.
+`sizes` prints the processor time and the peak memory of jobs with many keys or many known files.
+"""
+
+import argparse
+import datetime
+import os
+import random
+import shutil
+import subprocess
+import sys
+import tempfile
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parent.parent
+PASC = os.path.abspath(os.environ.get("PASC", ROOT / "target/release/pasc"))
+COUNTER = """message Row { key: int }
+message Total { key: int, rows: int }
+state { rows: map<int, int> }
+on Row(m) { rows.entry(m.key, 0) += 1 }
+"""
+REPORT = 'on end { for key in rows.keys().sorted() { send "report", Total { key, rows: rows[key] } } }\n'
+SUMMARY = 'on end { send "report", Total { key: rows.len(), rows: sum(count for _, count in rows) } }\n'
+JOB = '[input.rows]\nfile = "in/*.csv"\nas = "Row"\n[output.Total]\nfile = "totals.csv"\n'
+
+
+def pasc(folder: Path, *arguments: str) -> None:
+    subprocess.run([PASC, *arguments], cwd=folder, check=True, stderr=subprocess.DEVNULL)
+
+
+def built_example(name: str, parent: Path) -> Path:
+    """Without the compiler, most faults hit the job's own work."""
+    folder = Path(shutil.copytree(ROOT / "examples" / name, parent / name))
+    pasc(folder, "build", f"{name}.pasc")
+    job = folder / "pasc.toml"
+    job.write_text(job.read_text().replace(f"{name}.pasc", f"{name}.pascb"))
+    return folder
+
+
+def billing(parent: Path) -> Path:
+    folder = built_example("billing", parent)
+    draw = random.Random(1)
+    rows = ["Time,Customer,Product,Units"]
+    for _ in range(2000):
+        time = datetime.datetime(2030, 4, 1) + datetime.timedelta(minutes=draw.randrange(100_000))
+        rows.append(f"{time},c{draw.randrange(40)},{draw.choice(['api', 'storage'])},{draw.randrange(-9, 900)}")
+    (folder / "usage.csv").write_text("\n".join(rows) + "\n")
+    return folder
+
+
+def daily(parent: Path) -> Path:
+    folder = built_example("daily", parent)
+    draw = random.Random(1)
+
+    def export(name: str, rows: int) -> None:
+        lines = [f"a{draw.randrange(500)},{draw.randrange(-9999, 9999) / 100:.2f}\n" for _ in range(rows)]
+        (folder / "exports" / name).write_text("Account,Amount\n" + "".join(lines))
+
+    export("2030-01-04.csv", 2000)
+    pasc(folder, "run", "--new-state")
+    export("2030-01-05.csv", 200)
+    return folder
+
+
+def faults(parent: Path, further: list[str]) -> int:
+    worst = 0
+    for make in (billing, daily):
+        print(f"== {make.__name__}", flush=True)
+        worst = max(worst, subprocess.run([PASC, "inject", "--level", "run", *further], cwd=make(parent), check=False).returncode)
+    return worst
+
+
+def measure(title: str, folder: Path, last_line: str, *options: str) -> None:
+    child = subprocess.Popen([PASC, "run", *options], cwd=folder, stderr=subprocess.DEVNULL)
+    _, status, usage = os.wait4(child.pid, 0)
+    if status or not (folder / "totals.csv").read_text().endswith(f"\n{last_line}\n"):
+        sys.exit(f"error: {title}: the job has failed, or its result is wrong")
+    state = folder / "books.state"
+    size = f", state {state.stat().st_size / 1e6:,.0f} MB" if state.exists() else ""
+    print(f"{title}: {usage.ru_utime + usage.ru_stime:.1f} s, {usage.ru_maxrss * 1024 / 1e6:,.0f} MB{size}", flush=True)
+
+
+def counter(folder: Path, report: str, settings: str) -> Path:
+    (folder / "in").mkdir(parents=True)
+    (folder / "main.pasc").write_text(COUNTER + report)
+    (folder / "pasc.toml").write_text(f'program = "main.pasc"\n{settings}\n{JOB}')
+    return folder
+
+
+def write_keys(file: Path, keys: range) -> None:
+    with open(file, "w") as out:
+        out.write("key\n")
+        out.writelines(f"{key}\n" for key in keys)
+
+
+def sizes(parent: Path) -> int:
+    for keys in (100_000, 1_000_000):
+        folder = counter(parent / f"report{keys}", REPORT, "")
+        write_keys(folder / "in/1.csv", range(keys, 0, -1))
+        measure(f"a sorted report of {keys:,} keys", folder, f"{keys},1")
+    for keys in (1_000_000, 10_000_000):
+        folder = counter(parent / f"state{keys}", SUMMARY, 'state = "books.state"')
+        write_keys(folder / "in/1.csv", range(keys))
+        measure(f"a new state with {keys:,} keys", folder, f"{keys},{keys}", "--new-state")
+        (folder / "in/1.csv").unlink()
+        write_keys(folder / "in/2.csv", range(10))
+        measure("  ten more rows", folder, f"{keys},{keys + 10}")
+    for files in (1_000, 10_000):
+        folder = counter(parent / f"files{files}", SUMMARY, 'state = "books.state"')
+        for number in range(files):
+            write_keys(folder / f"in/{number}.csv", range(number, number + 1))
+        measure(f"{files:,} new files", folder, f"{files},{files}", "--new-state")
+        write_keys(folder / "in/last.csv", range(10))
+        measure("  one more file", folder, f"{files},{files + 10}")
+    return 0
+
+
+def main() -> int:
+    parser = argparse.ArgumentParser(description=__doc__, epilog="Further options go to `pasc inject`, such as `--samples 10000`.")
+    parser.add_argument("part", choices=["faults", "sizes"])
+    args, further = parser.parse_known_args()
+    with tempfile.TemporaryDirectory() as name:
+        return faults(Path(name), further) if args.part == "faults" else sizes(Path(name))
+
+
+if __name__ == "__main__":
+    sys.exit(main())
