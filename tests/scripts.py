@@ -156,6 +156,7 @@ LONG = {
         "benches/embedding.py",
         "benches/files.py --megabytes 1",
         "benches/whole_run.py --samples 40",
+        "benches/jobs.py faults --samples 40",
         "benches/deploys.py --entries 100000",
         "benches/plots.py --quick zookeeper scaling redis",
         "benches/services.py --seconds 2 --rounds 1",

@@ -1,73 +1,10 @@
-//! The options for other systems' files, and the parts of each stage that other crates use. `docs/reference/files.md` has the rules.
+//! The parts of each stage that other crates use to read other systems' files.
 
-pub use crate::output::messages::{CsvWriter, Looks};
-pub use crate::plan::FieldOptions;
-pub use crate::plan::messages::find_message;
+pub use crate::messages::find_message;
+pub use crate::options::{FieldOptions, Options, TableOptions, Text};
+pub use crate::output::{CsvWriter, Looks};
 pub use crate::plan::path::named;
 pub use crate::records::members::{Member, Members, Raw, minified};
 pub use crate::records::{Found, Layout, Records, Wanted};
 pub use crate::stream::Stream;
 pub use encoding_rs::Encoding;
-
-/// How to read the files of a run.
-#[derive(Clone, Default, Debug)]
-pub struct Options {
-    /// The message that every record becomes.
-    pub message: Option<String>,
-    /// The field that names each record's message.
-    pub type_field: Option<String>,
-    /// The message that every malformed record becomes.
-    pub malformed_as: Option<String>,
-    /// The fields that together give the time, such as a date and a time of day.
-    pub time_fields: Vec<String>,
-    pub sender_field: Option<String>,
-    /// The object that holds the message's fields.
-    pub body_field: Option<String>,
-    /// The path to the array of records inside a JSON object.
-    pub records: Option<String>,
-    pub encoding: Option<&'static Encoding>,
-    /// Set if the files are plain text.
-    pub text: Option<Text>,
-    pub table: TableOptions,
-    pub fields: FieldOptions,
-}
-
-/// What a line of plain text holds.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Text {
-    Lines,
-    AccessLog,
-}
-
-#[derive(Clone, Default, Debug)]
-pub struct TableOptions {
-    pub delimiter: Option<u8>,
-    /// The number of lines above the header, or above the first row if there is no header.
-    pub skipped_lines: Option<u64>,
-    pub has_no_header: bool,
-    pub has_no_quotes: bool,
-    /// Whether `\"` and `\\` in a quoted cell stand for a quote and a backslash.
-    pub has_backslash_escapes: bool,
-    pub keeps_spaces: bool,
-    /// Whether a row may leave out the empty cells at its end.
-    pub has_short_rows: bool,
-    /// The start of the line at which the table ends.
-    pub footer: Option<String>,
-}
-
-impl Options {
-    /// Whether the files hold other systems' records, and not traces.
-    pub fn is_foreign(&self) -> bool {
-        self.message.is_some() || self.type_field.is_some()
-    }
-
-    /// The columns that give the type, sender, body and time.
-    pub(crate) fn envelope(&self) -> impl Iterator<Item = &str> {
-        let single = [&self.type_field, &self.sender_field, &self.body_field];
-        single
-            .into_iter()
-            .flatten()
-            .chain(&self.time_fields)
-            .map(String::as_str)
-    }
-}

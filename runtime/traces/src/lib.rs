@@ -26,9 +26,12 @@ pub mod jsonl;
 mod line;
 #[doc(hidden)]
 pub mod literal;
+mod messages;
 pub mod near;
+mod notation;
 #[doc(hidden)]
 pub mod numbers;
+mod options;
 mod output;
 mod parser;
 mod plan;

@@ -28,7 +28,10 @@ fn a_trace_runs_as_a_service_or_says_what_it_left_out() {
     let desk = Desk::new("service", SHOP);
     desk.write("trace.jsonl", orders());
     let plain = desk.must("run main.pasc --trace trace.jsonl");
-    for part in ["2 messages to `self`", "timers that were due and 1 late input"] {
+    for part in [
+        "2 messages to `self`",
+        "timers that were due and 1 late input",
+    ] {
         assert_has(&plain.err, &format!("left out {part}; add `--as-service`"));
     }
     assert_eq!(

@@ -10,7 +10,8 @@ pub(crate) use follower::Follower;
 pub use verifier::Verifier;
 pub(crate) use verifier::is_closing;
 
-use crate::{json, numbers};
+use crate::notation::write::hex;
+use crate::numbers;
 use crc32fast::Hasher;
 
 /// The name of the last key or column.
@@ -31,7 +32,7 @@ pub fn line_breaks(bytes: &[u8]) -> i64 {
 fn digits(earlier: &Hasher, own: &[u8]) -> String {
     let mut crc = earlier.clone();
     crc.update(own);
-    json::hex(&crc.finalize().to_be_bytes())
+    hex(&crc.finalize().to_be_bytes())
 }
 
 /// Adds the checks to the lines of one output.

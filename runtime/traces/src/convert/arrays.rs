@@ -1,7 +1,7 @@
 //! The types that are written as JSON arrays: lists, sets, tuples, the values of a variant, and maps as pairs.
 
 use super::{Origin, Outcome, Typed, refuse};
-use crate::json::write::has_text_keys;
+use crate::notation::write::has_text_keys;
 use pasc_vm::types::{Type, TypeId};
 use serde::de::{DeserializeSeed, Deserializer, IgnoredAny, MapAccess, SeqAccess, Visitor};
 use serde_json::Value as Json;

@@ -8,10 +8,10 @@ mod arrays;
 mod objects;
 mod open;
 
-use crate::json::body::{Cursor, compare, push_bytes, push_value};
-use crate::json::read::describe;
-use crate::json::write::{is_decimal, is_named};
 use crate::near::did_you_mean;
+use crate::notation::body::{Cursor, compare, push_bytes, push_value};
+use crate::notation::describe;
+use crate::notation::write::{is_decimal, is_named};
 use crate::numbers;
 use crate::records::members::Raw;
 use crate::spelling::dates::{self, is_date};

@@ -2,11 +2,11 @@
 
 use super::arrays::Fixed;
 use super::{Mismatch, Outcome, Typed, check_carries, plain_integer, refuse};
-use crate::json::body::push_bytes;
-use crate::json::parse::Key;
-use crate::json::read::unhex;
-use crate::json::write::has_text_keys;
 use crate::near::did_you_mean;
+use crate::notation::body::push_bytes;
+use crate::notation::parse::Key;
+use crate::notation::unhex;
+use crate::notation::write::has_text_keys;
 use crate::unusable::brief;
 use pasc_vm::types::{Field, Type, TypeId};
 use serde::de::{IgnoredAny, MapAccess};

@@ -4,7 +4,7 @@
 //! program does not declare is never parsed. Collections go back to the parent module, which hands each element to this one.
 
 use super::{Mismatch, Outcome, Typed, refuse};
-use crate::json::body::push_bytes;
+use crate::notation::body::push_bytes;
 use crate::numbers;
 use crate::plan::provenance::Fact;
 use crate::plan::table::{EncodedDefault, Fill};

@@ -19,20 +19,18 @@
 //! Reading back what was written gives the same value. A key that occurs twice is refused, where
 //! other readers take the last.
 
-pub(crate) mod body;
-pub(crate) mod parse;
 pub(crate) mod read;
-pub(crate) mod write;
 
+pub use crate::notation::parse::parse;
+pub(crate) use crate::notation::write::write_first;
+pub use crate::notation::write::{Style, hex, is_decimal, quote, write, write_as, write_body};
+pub use crate::notation::{describe, unhex};
 #[doc(hidden)]
 pub use crate::spelling::dates::is_date;
-pub use parse::parse;
 pub use read::{
-    describe, encode_open_request, encode_request, read, read_request, read_stored, read_text,
-    read_with_defaults, unhex,
+    encode_open_request, encode_request, read, read_request, read_stored, read_text,
+    read_with_defaults,
 };
-pub(crate) use write::write_first;
-pub use write::{Style, hex, is_decimal, quote, write, write_as, write_body};
 
 #[cfg(test)]
 mod tests {

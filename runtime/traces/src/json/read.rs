@@ -1,8 +1,8 @@
 //! The ways to read JSON by type. An error is a sentence that begins with the place in the value, such as `body.votes[3]`.
 
-use super::body::Cursor;
-use super::parse::{MAX_PARTS, parse};
 use crate::convert::{Context, Origin, Typed};
+use crate::notation::body::Cursor;
+use crate::notation::parse::{MAX_PARTS, parse};
 use crate::plan::Rules;
 use pasc_vm::program::FieldDefault;
 use pasc_vm::types::{TypeId, TypeTable};
@@ -153,31 +153,4 @@ fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Valu
 fn decode(types: &TypeTable, ty: TypeId, bytes: &[u8], place: &str) -> Result<Value, String> {
     let value = Cursor(bytes).value(types, ty);
     value.ok_or_else(|| format!("{place}: the value is no {}", types.name(ty)))
-}
-
-/// The bytes that hexadecimal digits, two for each, stand for.
-pub fn unhex(text: &str) -> Option<Vec<u8>> {
-    let digit = |byte: u8| (byte as char).to_digit(16).map(|digit| digit as u8);
-    let pairs = text.as_bytes().chunks(2);
-    pairs
-        .map(|pair| Some((digit(pair[0])? << 4) | digit(*pair.get(1)?)?))
-        .collect()
-}
-
-/// A JSON value as an error names it.
-pub fn describe(json: &Json) -> String {
-    match json {
-        Json::Null => "null".to_owned(),
-        Json::Bool(bool) => bool.to_string(),
-        Json::Number(number) => format!("the number {number}"),
-        Json::String(text) if text.chars().count() > 40 => {
-            format!(
-                "the string {:?}…",
-                text.chars().take(40).collect::<String>()
-            )
-        }
-        Json::String(text) => format!("the string {text:?}"),
-        Json::Array(_) => "an array".to_owned(),
-        Json::Object(_) => "an object".to_owned(),
-    }
 }

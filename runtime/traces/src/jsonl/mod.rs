@@ -136,7 +136,8 @@ impl<'p> Codec<'p> {
         if let Some(record) = self.read_message(line, None) {
             return Ok(Some(record));
         }
-        let json = json::parse::bytes(line, Encoding::Utf8).map_err(|error| error.in_line())?;
+        let json =
+            crate::notation::parse::bytes(line, Encoding::Utf8).map_err(|error| error.in_line())?;
         self.take(&object_of(json, Some(line))?, None).map(Some)
     }
 
@@ -516,7 +517,7 @@ fn write_message(whose: Whose, frame: &Frame, style: Style, out: &mut String) ->
 /// The number of the process that a line is for. One process alone takes every line, and refuses
 /// what is not for it.
 pub fn receiver(line: &[u8], processes: &[Whose]) -> Result<usize, String> {
-    let json = json::parse::bytes(line, Encoding::Utf8);
+    let json = crate::notation::parse::bytes(line, Encoding::Utf8);
     json.map_or(Ok(0), |json| receiver_of(&json, processes))
 }
 

@@ -4,8 +4,8 @@
 
 use super::values::encode_open_text;
 use crate::convert::{Context, Origin, Typed};
-use crate::json::parse::{Key, MAX_PARTS};
 use crate::line::find_message;
+use crate::notation::parse::{Key, MAX_PARTS};
 use crate::numbers;
 use crate::plan::Rules;
 use pasc_vm::Program;

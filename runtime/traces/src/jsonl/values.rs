@@ -3,7 +3,8 @@
 use crate::convert::{Context, Origin};
 use crate::json;
 use crate::line::{Object, find_message};
-use crate::plan::{FieldOptions, Rules};
+use crate::options::FieldOptions;
+use crate::plan::Rules;
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::TypeId;

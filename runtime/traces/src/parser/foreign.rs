@@ -2,7 +2,7 @@
 
 use super::{Parser, Source, Step};
 use crate::foreign::Records;
-use crate::plan::malformed::Malformed;
+use crate::records::Malformed;
 use crate::stream::Stream;
 use crate::unusable::{Problem, Unusable, shown};
 use std::path::Path;

@@ -18,7 +18,7 @@ const MAX_UNUSED_BYTES: usize = 100;
 
 /// What may differ if no member has the exact name.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Tolerance {
+pub(crate) enum Tolerance {
     Nothing,
     Case,
     CaseAndPunctuation,
@@ -101,7 +101,7 @@ impl Wanted {
 }
 
 /// The index of the column that a number from 1 stands for.
-pub(super) fn position(number: &str) -> Option<usize> {
+pub(crate) fn position(number: &str) -> Option<usize> {
     if number.starts_with('+') {
         return None;
     }
@@ -109,7 +109,7 @@ pub(super) fn position(number: &str) -> Option<usize> {
 }
 
 impl Binding {
-    pub(super) fn new(wanted: Vec<Wanted>, learns: bool) -> Binding {
+    pub(crate) fn new(wanted: Vec<Wanted>, learns: bool) -> Binding {
         Binding {
             slots: vec![Slot::default(); wanted.len()],
             wanted,
@@ -118,7 +118,7 @@ impl Binding {
         }
     }
 
-    pub(super) fn start_file(&mut self) {
+    pub(crate) fn start_file(&mut self) {
         let mut wanted = std::mem::take(&mut self.wanted);
         for wanted in &mut wanted {
             wanted.spelling = FirstSpelling::default();

@@ -13,7 +13,7 @@ pub(crate) struct Choices {
 }
 
 impl Choices {
-    pub(super) fn new<'n>(names: impl Iterator<Item = &'n str>) -> Choices {
+    pub(crate) fn new<'n>(names: impl Iterator<Item = &'n str>) -> Choices {
         let names = Vec::from_iter(names.map(str::to_owned));
         Choices {
             spellings: names.iter().map(|_| FirstSpelling::default()).collect(),
@@ -24,7 +24,7 @@ impl Choices {
 
     /// The index of the name that `text` stands for.
     #[inline]
-    pub(super) fn choose(&mut self, text: &str, clash: &Clash) -> Result<Option<usize>, String> {
+    pub(crate) fn choose(&mut self, text: &str, clash: &Clash) -> Result<Option<usize>, String> {
         match self.learned.get(text) {
             Some(index) => Ok(*index),
             None => self.learn(text, clash),

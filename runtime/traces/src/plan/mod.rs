@@ -6,23 +6,22 @@
 //! [`Rules`] also remember what each field has shown so far. That can lead to an error or a doubt, but never changes how a value is read.
 
 mod absent;
-mod binding;
-mod choices;
-pub(crate) mod malformed;
-pub(crate) mod messages;
+pub(crate) mod binding;
+pub(crate) mod choices;
 mod moved_dates;
 pub(crate) mod path;
 pub(crate) mod provenance;
-mod spellings;
+pub(crate) mod spellings;
 pub(crate) mod table;
 pub(crate) mod target;
 
 use crate::doubt::Doubt;
+use crate::options::FieldOptions;
 use crate::records::members::Raw;
 use crate::spelling::dates::{self, Date};
 use crate::spelling::numbers::{Mark, Number};
 use crate::spelling::times::{self, DateOrder};
-use crate::spelling::{Setting, Spelling, Unreadable, cited};
+use crate::spelling::{Spelling, Unreadable, cited};
 use choices::Choices;
 use pasc_vm::Program;
 use pasc_vm::types::{TypeId, TypeTable};
@@ -32,15 +31,6 @@ use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::HashMap;
 use table::Table;
 use target::Target;
-
-/// What the options say about fields. A field is named as `amount` or as `Payment.amount`.
-#[derive(Clone, Default, Debug)]
-pub struct FieldOptions {
-    /// Fields, each with its column.
-    pub columns: Vec<(String, String)>,
-    /// Each setting is for one field, or for all.
-    pub settings: Vec<(Option<String>, Setting)>,
-}
 
 /// The rules for the records of one program.
 pub(crate) struct Rules {

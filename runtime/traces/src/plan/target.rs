@@ -1,6 +1,6 @@
 //! How a value of some type is converted.
 
-use crate::json::write::{is_decimal, is_named};
+use crate::notation::write::{is_decimal, is_named};
 use crate::spelling::dates::is_date;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 

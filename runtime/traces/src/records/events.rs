@@ -2,12 +2,12 @@
 //!
 //! One pass over a record finds its end and its members. [`Objects`] knows the punctuation between records.
 
+use super::Malformed;
 use super::fields::{Fields, Parts};
 use super::scan::{self, Node};
 use super::{Checks, Members, Scanned};
 use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
-use crate::plan::malformed::Malformed;
 use crate::records::objects::{Fault, Nesting, Next, Objects};
 use crate::spelling::{cited, names};
 use crate::unusable::Problem;

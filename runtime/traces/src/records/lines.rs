@@ -1,11 +1,11 @@
 //! The records of plain text: one for each line.
 
+use super::Malformed;
 use super::charset::Charset;
 use super::fields::Fields;
 use super::{Scanned, access_log};
 use crate::bytes::window::Window;
-use crate::foreign::{Options, Text};
-use crate::plan::malformed::Malformed;
+use crate::options::{Options, Text};
 use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};

@@ -1,6 +1,6 @@
 //! The fields of a record as a file has them: names, and values that are still text. Every format produces these.
 
-use crate::json::parse::Key;
+use crate::notation::parse::Key;
 use crate::spelling::cited;
 use serde::de::{Deserialize, Deserializer, Error, MapAccess, Visitor};
 use serde_json::value::RawValue;

@@ -27,8 +27,7 @@ pub use header::{Layout, Wanted};
 use crate::bytes::window::Window;
 use crate::checksums;
 use crate::doubt::Doubt;
-use crate::foreign::{Options, TableOptions};
-use crate::plan::malformed::Malformed;
+use crate::options::{Options, TableOptions};
 use crate::spelling::names;
 use crate::stream::Stream;
 use crate::text::BYTE_ORDER_MARK;
@@ -39,6 +38,15 @@ use lines::Lines;
 use members::{Member, Members};
 use std::io::{self, BufRead};
 use table::Table;
+
+/// A record that cannot be read.
+pub(crate) struct Malformed {
+    /// The line on which it starts.
+    pub(crate) line: u64,
+    pub(crate) text: Vec<u8>,
+    /// The problem, without its place.
+    pub(crate) reason: String,
+}
 
 /// The most bytes of one record, and of the empty lines between two.
 const MAX_RECORD_BYTES: usize = 32 << 20;

@@ -4,7 +4,7 @@
 //! matters only after a syntax error, to find where the malformed object ends and the next one starts.
 
 use crate::bytes::window::{Peek, Window};
-use crate::json::parse::{self, SyntaxError};
+use crate::notation::parse::{self, SyntaxError};
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
 use serde::de::IgnoredAny;

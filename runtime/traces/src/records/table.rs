@@ -1,5 +1,6 @@
 //! The records of a CSV or TSV file: its rows, under the names of its header.
 
+use super::Malformed;
 use super::batch::Batch;
 use super::cells::{Cells, Flaw};
 use super::charset::Charset;
@@ -13,7 +14,6 @@ use super::{Checks, Options, Scanned, counted};
 use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
 use crate::doubt::{Cause, Doubt};
-use crate::plan::malformed::Malformed;
 use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};

@@ -1,8 +1,8 @@
 //! Writes JSON by type, straight from the bytes of a value.
 
 use super::body::{Cursor, compare, push_value};
+use crate::notation::places::Places;
 use crate::numbers::{confirm, push_float, push_int};
-use crate::output::places::Places;
 use crate::spelling::dates::{self, is_date};
 use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
@@ -436,6 +436,6 @@ pub fn hex(bytes: &[u8]) -> String {
     for byte in bytes {
         let _ = write!(text, "{byte:02x}");
     }
-    confirm(super::read::unhex(&text).as_deref() == Some(bytes));
+    confirm(super::unhex(&text).as_deref() == Some(bytes));
     text
 }

@@ -1,7 +1,7 @@
 //! Writes messages as JSON objects, or as rows of CSV with one column for each field. A field with parts of its own becomes JSON in its cell.
 
 use crate::json::{self, Style};
-use crate::output::places::Places;
+use crate::notation::places::Places;
 use crate::records::members::Raw;
 use crate::spelling::numbers::Number;
 use crate::spelling::times::Durations;
@@ -181,7 +181,7 @@ mod tests {
             let mut row = String::new();
             looks.push_body(&types, bill, &body, &mut object);
             CsvWriter::new(looks, true).push_row(&types, bill, &body, &mut row);
-            let members = crate::foreign::Members::parse(&object)
+            let members = crate::records::members::Members::parse(&object)
                 .expect("valid JSON")
                 .0;
             let values = Vec::from_iter(members.iter().flat_map(|member| member.value.text()));

@@ -1,21 +1,14 @@
 //! Turns a malformed record into the message of `--malformed-as`.
 
+use super::find_message;
 use crate::convert::{Context, Origin, Typed};
-use crate::foreign::{FieldOptions, find_message};
+use crate::options::FieldOptions;
 use crate::plan::Rules;
 use crate::plan::provenance::Fact;
+use crate::records::Malformed;
 use crate::records::fields::Fields;
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId, TypeTable};
-
-/// A record that cannot be read.
-pub(crate) struct Malformed {
-    /// The line on which it starts.
-    pub(crate) line: u64,
-    pub(crate) text: Vec<u8>,
-    /// The problem, without its place.
-    pub(crate) reason: String,
-}
 
 pub(super) struct MalformedAs {
     pub(super) message: TypeId,

@@ -1,21 +1,24 @@
 //! Turns records into inputs: finds the message, time and sender of each, and builds its frame.
 
-use super::binding::{Tolerance, position};
-use super::choices::Choices;
-use super::malformed::{Malformed, MalformedAs};
-use super::path::Path;
-use super::spellings::Clash;
+mod malformed;
+
 use crate::convert::{Context, Origin, Typed, missing};
-use crate::foreign::{Member, Options, Raw, Wanted};
 use crate::line::record_name;
 use crate::near::did_you_mean;
+use crate::options::Options;
+use crate::plan::binding::{Tolerance, position};
+use crate::plan::choices::Choices;
+use crate::plan::path::Path;
 use crate::plan::provenance::Fact;
+use crate::plan::spellings::Clash;
 use crate::plan::{Column, Rules};
 use crate::record::{Record, Whose};
-use crate::records::Scanned;
 use crate::records::fields::Fields;
+use crate::records::members::{Member, Raw};
+use crate::records::{Malformed, Scanned, Wanted};
 use crate::spelling::{cited, names};
 use crate::unusable::Unusable;
+use malformed::MalformedAs;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Header, MAX_ADDRESS_BYTES};
 use pasc_vm::program::marks::Marks;
