@@ -31,7 +31,9 @@ pub mod near;
 mod notation;
 #[doc(hidden)]
 pub mod numbers;
+#[doc(hidden)]
 mod options;
+#[doc(hidden)]
 mod output;
 mod parser;
 mod plan;
