@@ -264,7 +264,7 @@ fn completion_offers_what_fits_the_place() {
         ("// m.‸", "!"),
         ("let a = \"m.‸\"", "!"),
         ("top: ‸", "record on -total"),
-        ("top: on ‸", "Add start timer upgrade !"),
+        ("top: on ‸", "Add start end timer upgrade !"),
         ("top: on Add(a) when a.‸", "task tags to_text copy !"),
         ("top: use std.‸", "clock quorum"),
         ("top: record New { a: ‸", "int Task -total"),
