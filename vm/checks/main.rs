@@ -17,4 +17,6 @@ mod exercise;
 #[cfg(pasc_threaded)]
 mod origins;
 mod programs;
+#[cfg(target_arch = "x86_64")]
+mod rounding;
 mod steps;

@@ -49,6 +49,9 @@ pub(crate) struct Work {
     /// Whether the program has the mark of `program/appends.rs`.
     pub(crate) appends_in_attempts: bool,
     pub(crate) instances: Instances,
+    /// Whether a float has been calculated in this region without a check of the rounding mode.
+    #[cfg(pasc_threaded)]
+    pub(crate) has_rounded: bool,
 }
 
 impl Work {
@@ -72,6 +75,8 @@ impl Work {
             keeps_released_layout: false,
             appends_in_attempts: false,
             instances: Instances::default(),
+            #[cfg(pasc_threaded)]
+            has_rounded: false,
         }
     }
 

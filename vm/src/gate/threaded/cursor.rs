@@ -249,6 +249,10 @@ impl<R: Role> Cursor<R> {
     /// How the lane has ended, and where its parts lie.
     #[inline(always)]
     pub(super) fn finish(self) -> (Result<Next, Stop>, LaneAddresses) {
-        self.with_cpu(|cpu, run| (std::mem::replace(&mut run.end, NO_END), cpu.addresses()))
+        self.with_cpu(|cpu, run| {
+            let end = std::mem::replace(&mut run.end, NO_END);
+            let checked = super::rounding::check(&mut cpu.context.memory.work);
+            (checked.and(end), cpu.addresses())
+        })
     }
 }

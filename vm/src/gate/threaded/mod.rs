@@ -14,6 +14,7 @@ mod cursor;
 mod lockstep;
 mod operands;
 mod quick;
+mod rounding;
 mod solo;
 mod table;
 

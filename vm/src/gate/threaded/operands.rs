@@ -18,24 +18,6 @@ pub(super) const C: usize = 3;
 pub(super) const D: usize = 4;
 pub(super) const E: usize = 5;
 
-/// The bits of the processor's control register that change results: denormals are zero, the rounding mode, and flush to zero.
-const ROUNDING_BITS: u32 = 1 << 6 | 3 << 13 | 1 << 15;
-
-/// The word for the result of a calculation, unless it is NaN or the processor does not round as it should. Both lanes obey the
-/// same control register. It is read after the calculation, so a fault during that shows too.
-#[inline(always)]
-pub(super) fn rounded(number: f64) -> Option<u64> {
-    let control: u32;
-    // SAFETY: without the option `nostack`, the assembly may use the stack below its pointer.
-    unsafe {
-        std::arch::asm!(
-            "/* {number} */", "stmxcsr [rsp - 8]", "mov {control:e}, [rsp - 8]",
-            number = in(xmm_reg) number, control = out(reg) control, options(preserves_flags),
-        );
-    }
-    (control & ROUNDING_BITS == 0 && !number.is_nan()).then_some(number.to_bits())
-}
-
 /// A lane at an instruction. It is always inlined away, so only the fields that a case uses cost anything.
 pub(super) struct Quick<'q, 'm, R: Role> {
     pub(super) registers: &'q mut [u64; REGISTERS],
@@ -60,6 +42,13 @@ impl<'q, R: Role> Quick<'q, '_, R> {
     #[inline(always)]
     pub(super) fn float(&self, operand: usize) -> f64 {
         f64::from_bits(self.get(operand))
+    }
+
+    /// The word for the result of a calculation, unless it is NaN. The end of the region [checks how it was rounded](super::rounding).
+    #[inline(always)]
+    pub(super) fn rounded(&mut self, number: f64) -> Option<u64> {
+        self.memory.work.has_rounded = true;
+        (!number.is_nan()).then_some(number.to_bits())
     }
 
     #[inline(always)]
@@ -257,28 +246,5 @@ impl<'q, R: Role> Quick<'q, '_, R> {
         self.memory.tally(result);
         self.set_result(result);
         Some(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::rounded;
-    use std::arch::asm;
-    use std::hint::black_box;
-
-    #[test]
-    fn a_flipped_bit_of_the_control_register_leaves_the_common_case() {
-        for bit in [6, 13, 14, 15] {
-            let (standard, flipped): (u32, u32) = (0x1f80, 0x1f80 ^ 1 << bit);
-            // SAFETY: both words are valid settings, and only the check runs in between.
-            let word = unsafe {
-                asm!("ldmxcsr [{}]", in(reg) &flipped);
-                let word = black_box(rounded as fn(f64) -> Option<u64>)(0.5);
-                asm!("ldmxcsr [{}]", in(reg) &standard);
-                word
-            };
-            assert_eq!(word, None, "bit {bit}");
-        }
-        assert_eq!(rounded(0.5), Some(0.5f64.to_bits()));
     }
 }

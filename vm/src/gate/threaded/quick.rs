@@ -4,7 +4,7 @@
 //! is tried next. The last case that is listed for an instruction is tried first.
 
 pub(super) use super::operands::Quick;
-use super::operands::{A, B, C, D, rounded};
+use super::operands::{A, B, C, D};
 use crate::memory::state::TOP;
 use crate::memory::{LANE, Role, at};
 use crate::program::float::order_key;
@@ -63,11 +63,11 @@ cases! { |x|
         mul_immediate else general::mul_immediate => x.int(B).checked_mul(x.immediate())?.cast_unsigned();
         div_immediate else general::div_immediate => x.quotient()?.cast_unsigned();
         rem_immediate else general::rem_immediate => x.remainder()?.cast_unsigned();
-        add_float else general::add_float => rounded(x.float(B) + x.float(C))?;
-        sub_float else general::sub_float => rounded(x.float(B) - x.float(C))?;
-        mul_float else general::mul_float => rounded(x.float(B) * x.float(C))?;
-        div_float else general::div_float => rounded(x.float(B) / x.float(C))?;
-        convert_int else general::convert_int => rounded(x.int(B) as f64)?;
+        add_float else general::add_float => x.rounded(x.float(B) + x.float(C))?;
+        sub_float else general::sub_float => x.rounded(x.float(B) - x.float(C))?;
+        mul_float else general::mul_float => x.rounded(x.float(B) * x.float(C))?;
+        div_float else general::div_float => x.rounded(x.float(B) / x.float(C))?;
+        convert_int else general::convert_int => x.rounded(x.int(B) as f64)?;
         less_float else general::less_float => u64::from(order_key(x.get(B)) < order_key(x.get(C)));
         less_equal_float else general::less_equal_float => u64::from(order_key(x.get(B)) <= order_key(x.get(C)));
         equal_word else general::equal_word => u64::from(x.get(B) == x.get(C));
@@ -154,9 +154,9 @@ cases! { |x|
     to_upper = ToUpper => native::to_upper(x.memory, x.get(B))?;
     to_bytes = ToBytes => short::own(x.memory, x.get(B))?;
     share_as_bytes = ShareAsBytes => short::own(x.memory, x.get(B))?;
-    float_negate = FloatNegate => rounded(-x.float(B))?;
-    float_abs = FloatAbs => rounded(x.float(B).abs())?;
-    float_sqrt = FloatSqrt => rounded(x.float(B).sqrt())?;
+    float_negate = FloatNegate => x.rounded(-x.float(B))?;
+    float_abs = FloatAbs => x.rounded(x.float(B).abs())?;
+    float_sqrt = FloatSqrt => x.rounded(x.float(B).sqrt())?;
     decimal_operand = DecimalOperand => native::decimal_operand(x.memory, [x.get(B), x.get(C), x.get(D)])?;
     unpack_signed_little = UnpackSignedLittle => native::whole_word(x.memory, x.get(B), x.get(C), x.get(D))?;
     remaining = Remaining => if x.get(B) == 0 { x.memory.work.fuel.left().min(i64::MAX as u64) } else { return None };
