@@ -72,7 +72,7 @@ pub(crate) fn keep_loop() {
 /// Asks the processor to bring a word into its cache. The index may be out of range.
 #[inline(always)]
 #[cfg_attr(not(pasc_threaded), expect(unused_variables, reason = "only a hint"))]
-pub(crate) fn prefetch(words: &[u64], index: u64) {
+pub(crate) fn prefetch<T>(words: &[T], index: u64) {
     // SAFETY: a prefetch never faults and changes nothing, whatever its address.
     #[cfg(pasc_threaded)]
     unsafe {

@@ -18,6 +18,21 @@ pub(crate) fn crc32(bytes: &[u8]) -> u32 {
     by_library(bytes)
 }
 
+/// The CRC of the 20 bytes of these words. Reading them back from memory as blocks would have to wait for the stores.
+#[inline]
+pub(crate) fn crc32_of_words(first: u64, second: u64, last: u32) -> u32 {
+    #[cfg(target_arch = "x86_64")]
+    if *folding::IS_AVAILABLE {
+        // SAFETY: the processor has the instructions.
+        return unsafe { folding::crc32_of_words(first, second, last) };
+    }
+    let mut bytes = [0; 20];
+    bytes[..8].copy_from_slice(&first.to_le_bytes());
+    bytes[8..16].copy_from_slice(&second.to_le_bytes());
+    bytes[16..].copy_from_slice(&last.to_le_bytes());
+    by_library(&bytes)
+}
+
 #[inline(never)]
 fn by_library(bytes: &[u8]) -> u32 {
     crc32fast::hash(bytes)
@@ -98,7 +113,18 @@ mod folding {
         reduce(folded, factors)
     }
 
+    #[target_feature(enable = "pclmulqdq")]
+    pub(super) fn crc32_of_words(first: u64, second: u64, last: u32) -> u32 {
+        // The first four bytes are inverted, and end a block of zeros.
+        let head = register(u128::from(!(first as u32)) << 96);
+        let rest = u128::from(first >> 32) | u128::from(second) << 32 | u128::from(last) << 96;
+        let factors = _mm_set_epi64x(NEAR, FAR);
+        let folded = _mm_clmulepi64_si128(head, factors, 0x11);
+        reduce(_mm_xor_si128(folded, register(rest)), factors)
+    }
+
     /// The remainder of 128 bits.
+    #[inline]
     #[target_feature(enable = "pclmulqdq")]
     fn reduce(folded: __m128i, factors: __m128i) -> u32 {
         let low_words = _mm_set_epi32(0, !0, 0, !0);
@@ -129,6 +155,17 @@ mod tests {
             }
         }
         assert_eq!(crc32(b"123456789"), 0xcbf4_3926);
+    }
+
+    #[test]
+    fn words_have_the_crc_of_their_bytes() {
+        let mut random = crate::base::seeded::SplitMix64(1);
+        for _ in 0..100 {
+            let words = [(); 3].map(|()| random.word());
+            let bytes = words.map(u64::to_le_bytes).concat();
+            let crc = crc32_of_words(words[0], words[1], words[2] as u32);
+            assert_eq!(crc, crc32fast::hash(&bytes[..20]));
+        }
     }
 
     #[test]

@@ -69,13 +69,18 @@ impl<'b> Frame<'b> {
     pub fn parse(bytes: &'b [u8]) -> Result<Frame<'b>, Refusal> {
         Frame::check(bytes)?;
         let parts = Parts::take_apart(bytes)?;
-        let text = |address: &'b [u8]| str::from_utf8(address).map_err(|_| Refusal::Header);
+        // The addresses stand side by side, so one call checks both.
+        let addresses = &bytes[HEADER_BYTES..][..parts.sender.len() + parts.destination.len()];
+        let (sender, destination) = str::from_utf8(addresses)
+            .ok()
+            .and_then(|both| both.split_at_checked(parts.sender.len()))
+            .ok_or(Refusal::Header)?;
         Ok(Frame {
             fingerprint: parts.fingerprint,
             incarnation: u64_at(bytes, 16),
             number: u64_at(bytes, 24),
-            sender: text(parts.sender)?,
-            destination: text(parts.destination)?,
+            sender,
+            destination,
             body: parts.body,
             crc: u32_at(bytes, bytes.len() - CRC_BYTES),
         })
@@ -191,6 +196,13 @@ pub(crate) fn write_length(out: &mut [u8], start: usize) {
 
 /// A whole frame with these parts. The error is a phrase for people.
 pub fn build(header: &Header, body: &[u8]) -> Result<Vec<u8>, String> {
+    let mut frame = Vec::new();
+    build_in(header, body, &mut frame).map(|()| frame)
+}
+
+/// Like [`build`], but it replaces the content of a buffer.
+#[doc(hidden)]
+pub fn build_in(header: &Header, body: &[u8], out: &mut Vec<u8>) -> Result<(), String> {
     for (name, address) in [
         ("sender", header.sender),
         ("destination", header.destination),
@@ -204,19 +216,20 @@ pub fn build(header: &Header, body: &[u8]) -> Result<Vec<u8>, String> {
     if body.len() > (1 << 30) {
         return Err("a body has at most 2^30 bytes".to_owned());
     }
-    let mut out = Vec::with_capacity(HEADER_BYTES + 2 * MAX_ADDRESS_BYTES + body.len());
+    out.clear();
+    out.reserve(HEADER_BYTES + 2 * MAX_ADDRESS_BYTES + body.len());
     let numbers = [header.fingerprint, header.incarnation, header.number];
     write_header(
         numbers,
         [header.sender.len(), header.destination.len()],
-        &mut out,
+        out,
     );
-    out.extend(header.sender);
-    out.extend(header.destination);
-    out.extend(body);
-    write_length(&mut out, 0);
-    out.extend(crate::base::crc::crc32(&out).to_le_bytes());
-    Ok(out)
+    out.extend_from_slice(header.sender);
+    out.extend_from_slice(header.destination);
+    out.extend_from_slice(body);
+    write_length(out, 0);
+    out.extend_from_slice(&crate::base::crc::crc32(out).to_le_bytes());
+    Ok(())
 }
 
 /// The length of the frame, or timer order, that starts with these bytes, as its header says; `None` if there are too

@@ -1,5 +1,7 @@
 //! What enters a process, with a CRC over its place and time.
 
+use crate::base::crc::{crc32, crc32_of_words};
+
 /// What enters a process: a frame with its place and time, and a CRC over these.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Input<'f> {
@@ -15,6 +17,7 @@ pub struct Input<'f> {
 
 impl<'f> Input<'f> {
     /// The record of a frame, a timer's firing or the start that enters now.
+    #[inline]
     pub fn new(ordinal: u64, time: u64, frame: &'f [u8]) -> Input<'f> {
         Input {
             ordinal,
@@ -27,18 +30,14 @@ impl<'f> Input<'f> {
 
 #[inline]
 pub(crate) fn record_crc(ordinal: u64, time: u64, frame: &[u8]) -> u32 {
-    let mut record = [0; 20];
-    record[..8].copy_from_slice(&ordinal.to_le_bytes());
-    record[8..16].copy_from_slice(&time.to_le_bytes());
-    match frame.last_chunk::<4>() {
-        Some(last) => record[16..].copy_from_slice(last),
-        None => return short_record_crc(&record[..16], frame),
+    match frame.last_chunk() {
+        Some(last) => crc32_of_words(ordinal, time, u32::from_le_bytes(*last)),
+        None => short_record_crc(ordinal, time, frame),
     }
-    crate::base::crc::crc32(&record)
 }
 
-/// The CRC over ordinal, time and less bytes than a CRC has.
+/// The CRC over ordinal, time and fewer bytes than a CRC has.
 #[cold]
-fn short_record_crc(start: &[u8], frame: &[u8]) -> u32 {
-    crate::base::crc::crc32(&[start, frame].concat())
+fn short_record_crc(ordinal: u64, time: u64, frame: &[u8]) -> u32 {
+    crc32(&[&ordinal.to_le_bytes(), &time.to_le_bytes(), frame].concat())
 }

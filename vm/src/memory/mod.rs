@@ -128,6 +128,13 @@ impl<R: Role> Memory<'_, R> {
         }
     }
 
+    /// Like [`Memory::prefetch`], for a word that will be written. The log's table has an entry for each page of the state.
+    #[inline(always)]
+    pub(crate) fn prefetch_for_write(&self, address: u64) {
+        self.prefetch(address);
+        prefetch(&self.work.delta.table, (address & !LANE) / PAGE_WORDS);
+    }
+
     /// Changes the word at an address: of the state in the log, of the lane at once.
     #[inline(always)]
     #[cfg_attr(

@@ -182,6 +182,10 @@ fn decode_parts(
                 let reference = bytes::new_inline(memory, string)?;
                 put(memory, word, reference)?;
             }
+            Kind::Float => {
+                memory.charge(1)?;
+                put(memory, word, cursor.float().ok_or(REFUSED)?.to_bits())?;
+            }
             _ => decode_slot(memory, types, slot, place, cursor)?,
         }
     }

@@ -419,7 +419,7 @@ fn prefetch_chains(
                 entry = low(memory.read(entry | space(map))?);
             }
         }
-        memory.prefetch(entry | space(map));
+        memory.prefetch_for_write(entry | space(map));
     }
     Ok(())
 }
