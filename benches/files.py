@@ -1,97 +1,132 @@
 #!/usr/bin/env python3
-"""Compares `pasc run --as` with jq, Miller and Python. Each adds up one field by group, in a CSV file and in wide JSON events.
+"""Compares the processor time of hardened `pasc run --as` with that of Python, mawk, Miller, jq and DuckDB, on four typical jobs.
 
-Needs `jq`, `mlr` and GNU `time` on the path. All must give the right totals."""
+Each job is a folder of `files/` with one script for each tool that fits it. All read the file `input`, and must print the same rows of
+CSV, in any order. Needs `mawk`, `mlr`, `jq` and GNU `time` on the path, and the Python module `duckdb`. Times include each tool's start."""
 
 import json
 import random
+import statistics
 import subprocess
 import sys
-from collections import Counter
+from collections.abc import Callable, Iterator
+from decimal import Decimal
 from pathlib import Path
+from typing import NamedTuple
 
-from harness import PASC, argument_parser, heading, isolate, new_directory, row, verdict
+from harness import PASC, ROOT, argument_parser, heading, isolate, new_directory, row, verdict
 
-PROGRAM = """message Sale { region: text, cents: int }
-state { totals: map<text, int> }
-on Sale(m) { totals[m.region] = totals.get_or(m.region, 0) + m.cents }
-"""
-PYTHON = """import collections, csv, json
-def main(file, totals):
-    %s
-    print(json.dumps(totals))
-main(open("input", newline="", encoding="utf-8"), collections.defaultdict(int))
-"""
-PYTHON_LOOPS = {
-    "csv": "next(file)\n    for cells in csv.reader(file): totals[cells[1]] += int(cells[2])",
-    "jsonl": "for event in map(json.loads, file): totals[event['region']] += event['cents']",
-}
-# jq has no reader for CSV. Splitting at commas is right here, because the quoted cells come after the two that it needs.
-JQ = {
-    "csv": ["-nR", 'input as $header | reduce (inputs | split(",")) as $row ({}; .[$row[1]] += ($row[2] | tonumber))'],
-    "jsonl": ["-n", "reduce inputs as $event ({}; .[$event.region] += $event.cents)"],
+DUCKDB = """import duckdb, sys
+database = duckdb.connect(config={"threads": 1})
+database.execute("set enable_progress_bar = false")
+database.execute(f"copy ({open(sys.argv[1]).read()}) to '/dev/stdout' (format csv, use_tmp_file false)")"""
+# The name of each tool's script, and the command that runs such a script.
+TOOLS: dict[str, tuple[str, Callable[[str], list[str]]]] = {
+    "pasc": ("job.pasc", lambda script: [PASC, "run", script, "--trace=input", "--as=Row", "--output=csv"]),
+    "Python": ("job.py", lambda script: [sys.executable, "-S", script]),
+    "mawk": ("job.awk", lambda script: ["mawk", "-f", script, "input"]),
+    "Miller": ("job.mlr", lambda script: ["mlr", "-s", script, "input"]),
+    "jq": ("job.jq", lambda script: ["jq", "-nrf", script, "input"]),
+    "DuckDB": ("job.sql", lambda script: [sys.executable, "-c", DUCKDB, script]),
 }
 
 
-def line(kind: str, number: int, region: str, cents: int) -> str:
-    day = f"2030-01-{number % 28 + 1:02}T08:00:00Z"
-    if kind == "csv":
+class Run(NamedTuple):
+    seconds: float
+    megabytes: float
+
+
+def day(number: int) -> str:
+    return f"2030-{number // 28_000 % 12 + 1:02}-{number // 1000 % 28 + 1:02}"
+
+
+def totals() -> Iterator[str]:
+    yield "id,region,cents,at,payee,kind,currency,reference,settled\n"
+    for number in range(sys.maxsize):
         payee = '"Café, station"' if number % 10 == 0 else f"Shop {number % 997}"
-        return f"{number},{region},{cents},{day},{payee},card payment,EUR,REF-{number:012},true\n"
-    links = {f"link_{index}": f"https://shop.example/orders/{number}/{index}" for index in range(12)}
-    items = [{"sku": f"A{number + index}", "count": index, "price": 19.99, "note": None} for index in range(number % 8)]
-    flags = {f"flag_{index}": index % 3 == 0 for index in range(15)}
-    event = {"id": number, "at": day, "links": links, "region": region, "items": items, **flags, "cents": cents}
-    return json.dumps(event, separators=(",", ":")) + "\n"
+        sale = f"region-{random.randrange(50)},{random.randrange(100_000)}"
+        yield f"{number},{sale},{day(number)}T08:00:00Z,{payee},card payment,EUR,REF-{number:012},true\n"
 
 
-def write_input(path: Path, kind: str, megabytes: int) -> dict[str, int]:
-    """Repeats a block of random records, and returns the right totals."""
-    sales = [(f"region-{random.randrange(50)}", random.randrange(100_000)) for _ in range(2000)]
-    block = "".join(line(kind, number, *sale) for number, sale in enumerate(sales)).encode()
-    repeats = max(1, round(megabytes * 1e6 / len(block)))
+def events() -> Iterator[str]:
+    for number in range(sys.maxsize):
+        links = {f"link_{index}": f"https://shop.example/orders/{number}/{index}" for index in range(12)}
+        items = [{"sku": f"A{number + index}", "count": index, "price": 19.99, "note": None} for index in range(number % 8)]
+        flags = {f"flag_{index}": index % 3 == 0 for index in range(15)}
+        event = {"id": number, "links": links, "region": f"region-{random.randrange(50)}", "items": items, **flags}
+        yield json.dumps(event | {"cents": random.randrange(100_000)}, separators=(",", ":")) + "\n"
+
+
+def balances() -> Iterator[str]:
+    yield "id,day,account,amount\n"
+    for number in range(sys.maxsize):
+        yield f"{number},{day(number)},account-{random.randrange(5000)},{random.randint(-90_000, 100_000) / 100:.2f}\n"
+
+
+def repeats() -> Iterator[str]:
+    yield "order,cents\n"
+    for number in range(sys.maxsize):
+        order = random.randrange(number + 1) if number % 50 == 0 else number
+        yield f"order-{order * 7919 % 10**9:09},{number % 10_000}\n"
+
+
+JOBS = {lines.__name__: lines for lines in (totals, events, balances, repeats)}
+
+
+def write_input(path: Path, lines: Iterator[str], megabytes: int) -> None:
     with open(path, "wb") as file:
-        file.write(b"id,region,cents,at,payee,kind,currency,reference,settled\n" if kind == "csv" else b"")
-        file.writelines([block] * repeats)
-    totals: Counter[str] = Counter()
-    for region, cents in sales:
-        totals[region] += cents * repeats
-    return dict(totals)
+        while file.tell() < megabytes * 1e6:
+            file.write(next(lines).encode())
 
 
-def measure(folder: Path, tool: str, kind: str, right: dict[str, int]) -> str:
-    command = {
-        "pasc": [PASC, "run", "sales.pasc", "--trace=input", "--as=Sale", "--state"],
-        "jq": ["jq", *JQ[kind], "input"],
-        "Miller": ["mlr", f"--i{kind}", "--ojson", "stats1", "-a", "sum", "-f", "cents", "-g", "region", "input"],
-        "Python": [sys.executable, "-c", PYTHON % PYTHON_LOOPS[kind]],
-    }[tool]
-    done = subprocess.run(["time", "-f", "%U %S %M", *command], cwd=folder, capture_output=True, text=True, check=True)
-    totals = json.loads(done.stdout)
-    if tool == "pasc":
-        totals = totals["state"]["totals"]
-    elif tool == "Miller":
-        totals = {group["region"]: group["cents_sum"] for group in totals}
-    assert totals == right, f"{tool} gives other totals"
+def rows_of(path: Path) -> list[tuple[str, ...]]:
+    """The tools differ in the order of the rows, and in the zeros at the end of an amount."""
+
+    def plain(cell: str) -> str:
+        return f"{Decimal(cell).normalize() + 0:f}" if "." in cell else cell
+
+    return sorted(tuple(map(plain, line.split(","))) for line in path.read_text().splitlines())
+
+
+def run(command: list[str], folder: Path) -> Run:
+    with open(folder / "output", "w") as output:
+        done = subprocess.run(["time", "-f", "%U %S %M", *command], cwd=folder, stdout=output, stderr=subprocess.PIPE, text=True)
+    if done.returncode != 0:
+        verdict(False, f"{command[0]} exited {done.returncode}: {done.stderr}")
     user, system, kilobytes = map(float, done.stderr.split()[-3:])
-    return f"{user + system:.1f} s, {kilobytes / 1000:.0f} MB"
+    return Run(user + system, kilobytes / 1000)
+
+
+def measure(job: str, folder: Path, rounds: int) -> list[str]:
+    """A cell for each tool. In each round, the tools run one after the other."""
+    scripts = {tool: ROOT / "benches/files" / job / name for tool, (name, _) in TOOLS.items()}
+    runs: dict[str, list[Run]] = {tool: [] for tool, script in scripts.items() if script.exists()}
+    right: list[tuple[str, ...]] = []
+    for number in range(rounds):
+        for tool, measured in runs.items():
+            measured.append(run(TOOLS[tool][1](str(scripts[tool])), folder))
+            if number == 0:
+                rows = rows_of(folder / "output")
+                right = right or rows
+                if len(rows) < 2 or rows != right:
+                    verdict(False, f"{job}: the rows of {tool} differ from those of pasc")
+    medians = {tool: Run(*map(statistics.median, zip(*measured, strict=True))) for tool, measured in runs.items()}
+    return [f"{median.seconds:.2f} s, {median.megabytes:.0f} MB" if (median := medians.get(tool)) else "" for tool in TOOLS]
 
 
 def main() -> None:
     parser = argument_parser(__doc__)
-    parser.add_argument("--megabytes", type=int, nargs="+", default=[100, 1000])
+    parser.add_argument("--megabytes", type=int, default=20, help="the size of each input [default: %(default)s]")
+    parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     isolate()
     random.seed(1)
     folder = new_directory("files")
-    (folder / "sales.pasc").write_text(PROGRAM)
-    tools = ["pasc", "jq", "Miller", "Python"]
-    heading("file", *tools)
-    for kind, name in (("csv", "CSV"), ("jsonl", "JSON")):
-        for megabytes in options.megabytes:
-            right = write_input(folder / "input", kind, megabytes)
-            row(f"{name}, {megabytes:,} MB", *(measure(folder, tool, kind, right) for tool in tools))
-    verdict(True, "all give the right totals")
+    heading("job", *TOOLS)
+    for job, lines in JOBS.items():
+        write_input(folder / "input", lines(), options.megabytes)
+        row(job, *measure(job, folder, options.rounds))
+    verdict(True, "all tools print the same rows")
 
 
 if __name__ == "__main__":

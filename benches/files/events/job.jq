@@ -1,0 +1,2 @@
+reduce inputs as $event ({}; .[$event.region] += $event.cents)
+| "region,cents", (to_entries[] | "\(.key),\(.value)")
