@@ -59,11 +59,33 @@ fn a_long_run_tells_how_far_it_is_and_takes_the_line_away() {
         "{said}"
     );
     let end = said.rsplit("\r\x1b[K").next().unwrap();
-    assert!(end.starts_with("handled 600"), "{end}");
+    assert!(
+        end.contains("handled 600") && !end.contains("per second"),
+        "{end}"
+    );
+    assert!(!said.contains(" %"), "a pipe has no size: {said}");
+    assert!(said.matches("this is a debug build").count() <= 1, "{said}");
     let ran = pasc(&["run", &program, "--trace", &text(&folder.join("t.jsonl"))]);
     assert!(
         !ran.err.contains("per second"),
         "nobody watches: {}",
         ran.err
     );
+}
+
+#[test]
+#[ignore = "second tier: needs `script`"]
+fn a_long_run_tells_how_much_of_its_file_it_has_read() {
+    let folder = folder("terminal_share");
+    let program = file(
+        &folder,
+        "a.pasc",
+        "message A { n: int }\non A(m) { reply m }\n",
+    );
+    let table = file(&folder, "t.csv", "n\n".to_owned() + &"1\n".repeat(20_000));
+    // The run waits for the reader of its outputs, so it is long however fast the machine is.
+    let command =
+        format!("run {program} --trace {table} --as A | (read first; sleep 1; cat >/dev/null)");
+    let said = on_terminal("", &command, &[]);
+    assert!(said.contains("read 100 %; "), "{said}");
 }

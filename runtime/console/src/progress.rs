@@ -2,14 +2,19 @@
 //!
 //! The crates that draw progress bars want to own the terminal; one line needs none of them.
 
-use crate::report::{clear_progress, count, is_terminal, show_progress};
+use crate::report::{clear_progress, count, is_terminal, say, show_progress};
 use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// The time between two updates, and before the first.
 const EVERY: Duration = Duration::from_millis(300);
 /// Steps between two readings of the clock.
 const STEPS: u64 = 256;
+/// After this long, a debug build says how to get a faster one.
+const SLOW: Duration = Duration::from_secs(3);
+
+static HAS_ADVISED: AtomicBool = AtomicBool::new(false);
 
 /// A progress line that several threads may update. Dropping it removes the line.
 pub struct Shared {
@@ -62,13 +67,44 @@ impl Progress {
 
     /// Counts one more.
     pub fn step(&mut self) {
+        self.step_with(|| None);
+    }
+
+    /// Like [`Progress::step`]. `percent` says how much of the files has been read, if that is known.
+    #[inline]
+    pub fn step_with(&mut self, percent: impl FnOnce() -> Option<u64>) {
         self.steps += 1;
         if self.steps.is_multiple_of(STEPS) {
-            self.line.show(|seconds| {
-                let rate = self.steps as f64 / seconds;
-                let steps = count(self.steps as usize, self.noun);
-                format!("{steps}, {rate:.0} per second")
-            });
+            self.show(percent());
         }
+    }
+
+    fn show(&self, percent: Option<u64>) {
+        self.advise();
+        self.line.show(|seconds| {
+            let rate = self.steps as f64 / seconds;
+            let steps = count(self.steps as usize, self.noun);
+            let share = percent.map(|percent| format!("read {percent} %; "));
+            format!("{}{steps}, {rate:.0} per second", share.unwrap_or_default())
+        });
+    }
+
+    fn advise(&self) {
+        if cfg!(debug_assertions)
+            && self.line.since.elapsed() > SLOW
+            && !HAS_ADVISED.swap(true, Ordering::Relaxed)
+            && is_terminal()
+        {
+            say(
+                "note: this is a debug build of pasc, which is many times slower; for real files, install it with `cargo install --locked --path tools/run`",
+            );
+        }
+    }
+}
+
+impl Drop for Progress {
+    /// A run with few steps can be slow too.
+    fn drop(&mut self) {
+        self.advise();
     }
 }

@@ -50,6 +50,7 @@ impl Timers {
     }
 
     /// Whether these bytes are an order or a firing and no frame.
+    #[inline]
     pub fn is_order(bytes: &[u8]) -> bool {
         bytes.starts_with(&timer::MAGIC)
     }
@@ -156,6 +157,7 @@ impl Timers {
     }
 
     /// The order that is due first, until a time.
+    #[inline]
     pub fn due(&self, until: u64) -> Option<(u64, &[u8])> {
         let (setting, order) = self.orders.first_key_value()?;
         (setting.deadline <= until).then_some((setting.deadline, &**order))

@@ -170,7 +170,7 @@ impl Plan {
                 keeps_formulas: print.no_escape,
                 has_checksums: print.checksums,
             };
-            Printer::new(&printing, &processes).map(|_| printing)
+            Printer::new(&printing, &processes, &mut Vec::new()).map(|_| printing)
         };
         let results = job.outputs.iter().map(|output| {
             Ok(ResultFile {

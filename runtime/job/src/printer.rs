@@ -4,9 +4,10 @@ use crate::options::printing::Format;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::checksums::{NAME, Stamper};
-use pasc_traces::foreign::{CsvWriter, Looks, find_message};
+use pasc_traces::foreign::{Lines, Looks, MessageWriter, find_message};
 use pasc_traces::json::Style;
 use pasc_traces::{Whose, jsonl};
+use pasc_vm::Program;
 use pasc_vm::frame::Frame;
 use pasc_vm::types::{TypeId, TypeTable};
 
@@ -35,30 +36,45 @@ impl Printing {
     }
 }
 
-pub struct Printer {
-    format: Format,
+pub struct Printer<'a> {
+    /// `None` for binary frames.
+    lines: Option<Lines>,
     looks: Looks,
-    /// Whether lines say who sent them.
-    names_sender: bool,
     /// The fingerprints of the messages to print; all if it is empty.
     only: Vec<u64>,
-    csv: CsvWriter,
+    writers: Vec<Planned<'a>>,
     /// The fingerprint and name of the message whose fields the CSV header names.
     columns: Option<(u64, String)>,
-    /// The text of the last message, or at first what comes before all messages.
-    pub text: String,
 }
 
-impl Printer {
-    pub fn new(printing: &Printing, processes: &[Whose]) -> Result<Printer, Failed> {
+struct Planned<'a> {
+    program: &'a Program,
+    fingerprint: u64,
+    writer: MessageWriter<'a>,
+}
+
+impl<'a> Printer<'a> {
+    /// Appends what comes before all messages.
+    pub fn new(
+        printing: &Printing,
+        processes: &[Whose],
+        out: &mut Vec<u8>,
+    ) -> Result<Printer<'a>, Failed> {
         let mut printer = Printer {
-            format: printing.format,
+            lines: match printing.format {
+                Format::Jsonl => Some(Lines::Messages {
+                    names_sender: processes.len() > 1,
+                }),
+                Format::Bodies => Some(Lines::Bodies),
+                Format::Csv => Some(Lines::Csv {
+                    escapes_formulas: !printing.keeps_formulas,
+                }),
+                Format::Frames => None,
+            },
             looks: printing.looks.clone(),
-            names_sender: processes.len() > 1,
             only: Vec::new(),
-            csv: CsvWriter::new(printing.looks.clone(), !printing.keeps_formulas),
+            writers: Vec::new(),
             columns: None,
-            text: String::new(),
         };
         let uses_name = |Whose { program, .. }: &Whose| {
             program
@@ -89,9 +105,7 @@ impl Printer {
             }
             for (types, record) in found.flatten() {
                 printer.only.push(types.fingerprint(record));
-                if printer.format == Format::Csv {
-                    printer.choose_columns(types, record)?;
-                }
+                printer.choose_columns(types, record, out)?;
             }
         }
         Ok(printer)
@@ -103,51 +117,79 @@ impl Printer {
 
     /// Whether this is CSV without even a header, because no message has told its columns.
     pub fn lacks_header(&self) -> bool {
-        self.format == Format::Csv && self.columns.is_none()
+        self.is_csv() && self.columns.is_none()
     }
 
-    /// What to print for a frame with these bytes.
-    pub fn print<'a>(
-        &'a mut self,
-        whose: Whose,
+    fn is_csv(&self) -> bool {
+        matches!(self.lines, Some(Lines::Csv { .. }))
+    }
+
+    /// Appends what to print for a frame with these bytes. Returns whether that is the first line of its type with an invalid `Date`.
+    pub fn print(
+        &mut self,
+        whose: Whose<'a>,
         frame: &Frame,
-        bytes: &'a [u8],
-    ) -> Result<&'a [u8], Failed> {
-        self.text.clear();
-        let program = whose.program;
-        let damaged = || Failed::new(Code::Trap, "a message does not fit its type");
-        let record = || {
-            program
-                .find_fingerprint(frame.fingerprint)
-                .and_then(|message| program.message_record(message))
-                .ok_or_else(damaged)
+        bytes: &[u8],
+        out: &mut Vec<u8>,
+    ) -> Result<bool, Failed> {
+        if !self.takes(frame) {
+            return Ok(false);
+        }
+        let Some(lines) = self.lines else {
+            out.extend_from_slice(bytes);
+            return Ok(false);
         };
-        match self.format {
-            _ if !self.takes(frame) => {}
-            Format::Frames => return Ok(bytes),
-            Format::Jsonl => {
-                jsonl::push_output_line(whose, frame, bytes, self.names_sender, &mut self.text)
-            }
-            Format::Bodies => {
-                self.looks
-                    .push_body(&program.types, record()?, frame.body, &mut self.text)
-                    .ok_or_else(damaged)?;
-                self.text.push('\n');
-            }
-            Format::Csv => {
-                let record = record()?;
-                self.choose_columns(&program.types, record)?;
-                self.csv
-                    .push_row(&program.types, record, frame.body, &mut self.text)
-                    .ok_or_else(damaged)?;
+        let is_for_frame = |it: &Planned| {
+            it.fingerprint == frame.fingerprint && std::ptr::eq(it.program, whose.program)
+        };
+        let index = match self.writers.iter().position(is_for_frame) {
+            Some(index) => Some(index),
+            None => self.add_writer(whose.program, frame.fingerprint, lines, out)?,
+        };
+        if let Some(Planned { writer, .. }) = index.map(|index| &mut self.writers[index]) {
+            let had_invalid_date = writer.has_invalid_date;
+            if writer.push(frame, out).is_some() {
+                return Ok(writer.has_invalid_date && !had_invalid_date);
             }
         }
-        Ok(self.text.as_bytes())
+        let Lines::Messages { names_sender } = lines else {
+            return Err(Failed::new(Code::Trap, "a message does not fit its type"));
+        };
+        out.extend(jsonl::output_line(whose, bytes, names_sender).as_bytes());
+        Ok(false)
     }
 
-    /// Appends the header for the first type of message, and refuses any other type.
-    fn choose_columns(&mut self, types: &TypeTable, record: TypeId) -> Result<(), Failed> {
+    /// Returns its index, or `None` if the program has no such message.
+    #[cold]
+    fn add_writer(
+        &mut self,
+        program: &'a Program,
+        fingerprint: u64,
+        lines: Lines,
+        out: &mut Vec<u8>,
+    ) -> Result<Option<usize>, Failed> {
+        let message = program.find_fingerprint(fingerprint);
+        let Some(record) = message.and_then(|message| program.message_record(message)) else {
+            return Ok(None);
+        };
+        self.choose_columns(&program.types, record, out)?;
+        self.writers.push(Planned {
+            program,
+            fingerprint,
+            writer: MessageWriter::new(&program.types, record, lines, &self.looks),
+        });
+        Ok(Some(self.writers.len() - 1))
+    }
+
+    /// In CSV, appends the header for the first type of message, and refuses any other type.
+    fn choose_columns(
+        &mut self,
+        types: &TypeTable,
+        record: TypeId,
+        out: &mut Vec<u8>,
+    ) -> Result<(), Failed> {
         match &self.columns {
+            _ if !self.is_csv() => Ok(()),
             Some((fingerprint, _)) if *fingerprint == types.fingerprint(record) => Ok(()),
             Some((_, first)) => Err(Failed::usage(format!(
                 "a CSV file holds one type of message, but the outputs have `{first}` and `{}`; choose one, as in `--only {first}`",
@@ -158,7 +200,8 @@ impl Printer {
                 types.name(record)
             ))),
             None => {
-                CsvWriter::push_header(types, record, &mut self.text);
+                let names = Vec::from_iter(types.fields(record).iter().map(|field| &*field.name));
+                out.extend((names.join(",") + "\n").as_bytes());
                 self.columns = Some((types.fingerprint(record), types.name(record)));
                 Ok(())
             }
@@ -166,7 +209,12 @@ impl Printer {
     }
 
     pub fn note(&self) -> Option<String> {
-        let cells = count_grouped(self.csv.escaped, "cell");
-        (self.csv.escaped > 0).then(|| format!("note: put `'` in front of {cells} that a spreadsheet would run as a formula; `--no-escape` turns this off"))
+        let escaped = self
+            .writers
+            .iter()
+            .map(|it| it.writer.escaped_cells())
+            .sum();
+        let cells = count_grouped(escaped, "cell");
+        (escaped > 0).then(|| format!("note: put `'` in front of {cells} that a spreadsheet would run as a formula; `--no-escape` turns this off"))
     }
 }

@@ -66,10 +66,10 @@ impl<'a> Replay<'a> {
     pub fn advance(&mut self) -> Result<Option<usize>, Halt> {
         loop {
             match self.schedule.next_action().map_err(Halt::Other)? {
-                Action::Run { process, .. } => return Ok(Some(process)),
-                Action::Doubt(doubt) if self.tally.add(doubt.cause) => self.doubts.push(doubt),
+                Action::Run { process, .. } => return Ok(Some(process as usize)),
+                Action::Doubt(doubt) if self.tally.add(doubt.cause) => self.doubts.push(*doubt),
                 Action::Doubt(_) | Action::Nothing => {}
-                Action::Stop(problem) => return Err(Halt::Trace(problem)),
+                Action::Stop(problem) => return Err(Halt::Trace(*problem)),
                 Action::End => return Ok(None),
             }
         }

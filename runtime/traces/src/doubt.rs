@@ -76,6 +76,8 @@ causes! {
     MissingField = "missing-field",
     /// An `attempt` caught a limit of the machine.
     CaughtLimit = "caught-limit",
+    /// A result has a `Date` that does not exist.
+    InvalidDate = "invalid-date",
     /// An invariant is false at the end.
     BrokenInvariant = "broken-invariant",
     /// An invariant reached a limit at the end.

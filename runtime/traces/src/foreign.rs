@@ -2,7 +2,7 @@
 
 pub use crate::messages::find_message;
 pub use crate::options::{FieldOptions, Options, TableOptions, Text};
-pub use crate::output::{CsvWriter, Looks};
+pub use crate::output::{Lines, Looks, MessageWriter};
 pub use crate::plan::path::named;
 pub use crate::records::members::{Member, Members, Raw, minified};
 pub use crate::records::{Found, Layout, Records, Wanted};

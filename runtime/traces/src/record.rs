@@ -1,6 +1,7 @@
 //! One input of a process, in whichever form a trace holds it.
 
 use pasc_vm::Program;
+use pasc_vm::frame::{self, Header};
 use pasc_vm::process::Input;
 
 /// The greatest time of an input in microseconds since the epoch: `now` is a duration of the language, which
@@ -33,7 +34,24 @@ impl Record {
         record
     }
 
+    /// Makes this the record of a new frame, without allocating.
+    #[inline]
+    pub(crate) fn fill(
+        &mut self,
+        ordinal: u64,
+        time: u64,
+        header: &Header,
+        body: &[u8],
+    ) -> Result<(), String> {
+        frame::build_in(header, body, &mut self.frame)?;
+        self.ordinal = ordinal;
+        self.time = time;
+        self.crc = self.matching_crc();
+        Ok(())
+    }
+
     /// The CRC that an intact record carries.
+    #[inline]
     pub fn matching_crc(&self) -> u32 {
         Input::new(self.ordinal, self.time, &self.frame).crc
     }
@@ -58,16 +76,21 @@ impl Record {
     /// The record under another ordinal. A damaged record stays damaged.
     #[doc(hidden)]
     pub fn renumbered(mut self, ordinal: u64) -> Record {
+        self.renumber(ordinal);
+        self
+    }
+
+    #[doc(hidden)]
+    #[inline]
+    pub fn renumber(&mut self, ordinal: u64) {
         if self.ordinal != ordinal {
             self.crc ^= self.matching_crc();
             self.ordinal = ordinal;
             self.crc ^= self.matching_crc();
         }
-        self
     }
 
     /// The record in today's format: the first release wrote timers differently.
-    #[inline]
     pub(crate) fn converted(self, program: &Program) -> Record {
         match pasc_vm::legacy::firing(program, &self.frame) {
             Some(firing) if self.is_intact() => Record::new(self.ordinal, self.time, firing),

@@ -183,6 +183,26 @@ fn a_caught_limit() {
 }
 
 #[test]
+fn a_date_that_does_not_exist() {
+    let program = |day| {
+        format!(
+            "use std.date\nmessage Due {{ days: map<int, Date> }}\n\
+            on Row(m) {{ reply Due {{ days: {{1: Date {{ year: 2030, month: m.n, day: {day} }}}} }} }}"
+        )
+    };
+    for options in ["--as Row", "--as Row --output csv"] {
+        let [wrong, right] = [31, 28].map(program);
+        raises(
+            "invalid-date",
+            "`date.add_months`",
+            0,
+            [&wrong, RISING, options],
+            [&right, RISING, options],
+        );
+    }
+}
+
+#[test]
 fn an_invariant_that_is_false_at_the_end() {
     let [broken, mended] =
         [3, 1].map(|total| format!("{ADD}invariant \"it\" {{ total != {total} }}"));

@@ -204,6 +204,7 @@ impl<'a> Feed<'a> {
         (first..self.stages.len()).find(has_times)
     }
 
+    #[cold]
     fn open_source(&mut self, index: usize) -> Result<(), Unusable> {
         let source = &self.reading.sources[index];
         if source.files.is_empty() {
@@ -222,26 +223,32 @@ impl<'a> Feed<'a> {
         Ok(())
     }
 
-    #[inline]
     pub fn step(&mut self) -> Result<Step, Problem> {
+        let mut record = Record::default();
+        Ok(self.step_into(&mut record)?.with(record))
+    }
+
+    /// Like [`Feed::step`], but it reuses a record.
+    #[inline(always)]
+    pub(crate) fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
         if let Some(stage) = self.look_ahead {
-            return self.find_first_time(stage).map(|()| Step::Skipped);
+            return self.find_first_time(stage, record).map(|()| Step::Skipped);
         }
         let Some(stage) = self.stages.front_mut() else {
             return Ok(Step::End);
         };
-        let mut step = if stage.is_sorted && !stage.unread.is_empty() {
-            return self.load(0).map(|_| Step::Skipped);
-        } else if let Some((process, record, position)) = stage.rows.pop() {
+        let step = if stage.is_sorted && !stage.unread.is_empty() {
+            return self.load(0, record).map(|_| Step::Skipped);
+        } else if let Some((process, position)) = stage.rows.pop(record) {
             self.last = position;
-            Step::Record(process, record)
+            Step::Record(process, ())
         } else if stage.unread.is_empty() {
             self.stages.pop_front();
             Step::Skipped
         } else {
-            self.read(0)?
+            self.read(0, record)?
         };
-        if let Step::Record(_, record) = &mut step
+        if let Step::Record(..) = step
             && self.last.is_intact
         {
             self.clock = self.clock.max(record.time);
@@ -254,8 +261,8 @@ impl<'a> Feed<'a> {
     }
 
     #[cold]
-    fn find_first_time(&mut self, index: usize) -> Result<(), Problem> {
-        let has_time = self.load(index)? && self.last.has_time;
+    fn find_first_time(&mut self, index: usize, record: &mut Record) -> Result<(), Problem> {
+        let has_time = self.load(index, record)? && self.last.has_time;
         let stage = &self.stages[index];
         if stage.unread.is_empty() || has_time && !stage.is_sorted {
             self.look_ahead = None;
@@ -269,17 +276,17 @@ impl<'a> Feed<'a> {
 
     /// Takes a step in the files of a stage, and keeps the record for later. Returns whether there was one.
     #[inline(never)]
-    fn load(&mut self, stage: usize) -> Result<bool, Problem> {
-        let Step::Record(process, record) = self.read(stage)? else {
+    fn load(&mut self, stage: usize, record: &mut Record) -> Result<bool, Problem> {
+        let Step::Record(process, ()) = self.read(stage, record)? else {
             return Ok(false);
         };
-        let kept = self.stages[stage].rows.push(process, &record, self.last);
+        let kept = self.stages[stage].rows.push(process, record, self.last);
         kept.map_err(|error| Problem::Broken(Unusable::read(self.place(), &error)))?;
         Ok(true)
     }
 
-    #[inline]
-    fn read(&mut self, stage: usize) -> Result<Step, Problem> {
+    #[inline(always)]
+    fn read(&mut self, stage: usize, record: &mut Record) -> Result<Step<()>, Problem> {
         let index = self.stages[stage].unread.start;
         let Some(parser) = &mut self.parsers[index] else {
             self.open_source(index).map_err(Problem::Broken)?;
@@ -289,7 +296,7 @@ impl<'a> Feed<'a> {
             return Ok(Step::Skipped);
         };
         let file = parser.file_index();
-        let step = parser.step();
+        let step = parser.step_into(record);
         while let Some(doubt) = parser.take_doubt() {
             self.doubts.push_back(doubt);
         }
@@ -298,7 +305,7 @@ impl<'a> Feed<'a> {
         self.last.file = parser.file_index() as u32;
         self.last.is_binary = parser.form() == Form::Frames;
         match &step {
-            Ok(Step::Record(process, record)) => {
+            Ok(Step::Record(process, ())) => {
                 self.last.is_intact = parser.is_intact(record);
                 self.last.has_time =
                     self.reading.sources[index].has_times() && !parser.is_malformed();

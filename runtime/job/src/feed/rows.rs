@@ -61,16 +61,14 @@ impl Rows {
     }
 
     #[inline]
-    pub(super) fn pop(&mut self) -> Option<(usize, Record, Position)> {
+    pub(super) fn pop(&mut self, record: &mut Record) -> Option<(usize, Position)> {
         let row = self.rows.get(self.next)?;
         self.next += 1;
-        let record = Record {
-            ordinal: row.ordinal,
-            time: row.time,
-            frame: self.frames[row.frame.start as usize..row.frame.end as usize].to_vec(),
-            crc: row.crc,
-        };
-        Some((row.process as usize, record, row.position))
+        record.ordinal = row.ordinal;
+        record.time = row.time;
+        record.crc = row.crc;
+        self.frames[row.frame.start as usize..row.frame.end as usize].clone_into(&mut record.frame);
+        Some((row.process as usize, row.position))
     }
 
     /// The time of the first row that has one.

@@ -29,13 +29,13 @@ use timeline::Timeline;
 pub(crate) enum Action {
     /// Give [`Schedule::input`] to a process. The CRC covers the whole input, and the machine verifies it.
     Run {
-        process: usize,
+        process: u32,
         crc: u32,
     },
     Nothing,
-    Doubt(Doubt),
+    Doubt(Box<Doubt>),
     /// The file has a problem that ends the run.
-    Stop(Problem),
+    Stop(Box<Problem>),
     End,
 }
 
@@ -107,8 +107,10 @@ pub struct Schedule<'a> {
     has_started: bool,
     /// Whether the run numbers the inputs itself.
     renumbers: bool,
-    /// The record that waits while the processes start, or while earlier timers fire.
-    held: Option<(usize, Record)>,
+    /// The process whose record waits while the processes start, or while earlier timers fire.
+    held: Option<usize>,
+    /// That record. It changes places with the input, so that no record needs an allocation.
+    next: Record,
     last_line: u64,
     /// Messages between processes, each after its receiver.
     queue: VecDeque<(usize, Vec<u8>)>,
@@ -153,6 +155,7 @@ impl<'a> Schedule<'a> {
                 || plan.is_service
                 || plan.timers == TimersBy::Auto,
             held: None,
+            next: Record::default(),
             last_line: 0,
             queue: VecDeque::new(),
             reported: 0,
@@ -207,7 +210,7 @@ impl<'a> Schedule<'a> {
 
     /// The next action reports it.
     #[cold]
-    fn doubt(&mut self, cause: Cause, text: String) {
+    pub(crate) fn doubt(&mut self, cause: Cause, text: String) {
         self.feed.doubts.push_back(Doubt::new(cause, text));
     }
 }

@@ -42,7 +42,7 @@ impl Schedule<'_> {
         }
         loop {
             if let Some(doubt) = self.feed.doubts.pop_front() {
-                return Ok(Action::Doubt(doubt));
+                return Ok(Action::Doubt(doubt.into()));
             }
             if self.has_ended() {
                 return Ok(Action::End);
@@ -54,15 +54,15 @@ impl Schedule<'_> {
             }
             let phase = self.phase;
             match phase {
-                Phase::Reading => match self.feed.step() {
-                    Ok(Step::Record(process, record)) if self.is_end(process, &record) => {
+                Phase::Reading => match self.feed.step_into(&mut self.next) {
+                    Ok(Step::Record(process, ())) if self.is_end(process, &self.next) => {
                         let text = format!(
                             "{}: a file cannot send the end of the input",
                             self.feed.place()
                         );
                         return Ok(self.skip_or_stop(Problem::Malformed(text)));
                     }
-                    Ok(Step::Record(process, record)) => self.hold(Some((process, record)))?,
+                    Ok(Step::Record(process, ())) => self.hold(Some(process))?,
                     Ok(Step::End) => self.hold(None)?,
                     Ok(Step::Skipped) => return Ok(Action::Nothing),
                     Err(problem) => return Ok(self.skip_or_stop(problem)),
@@ -151,22 +151,23 @@ impl Schedule<'_> {
         place
     }
 
+    #[cold]
     fn skip_or_stop(&mut self, problem: Problem) -> Action {
         match problem {
             Problem::Malformed(text) if self.plan.policy.allows(Cause::Malformed) => {
                 self.counts.malformed += 1;
-                Action::Doubt(Doubt::new(Cause::Malformed, text))
+                Action::Doubt(Doubt::new(Cause::Malformed, text).into())
             }
             problem => {
                 self.has_failed = true;
-                Action::Stop(problem)
+                Action::Stop(problem.into())
             }
         }
     }
 
     /// Takes the next record, or the end. The processes start before the first intact one.
     #[inline]
-    fn hold(&mut self, next: Option<(usize, Record)>) -> Result<(), Failed> {
+    fn hold(&mut self, next: Option<usize>) -> Result<(), Failed> {
         self.counts.consequences = 0;
         if next.is_some() {
             let line = self.feed.last.line;
@@ -188,15 +189,17 @@ impl Schedule<'_> {
         self.held.is_some() && !self.feed.last.is_intact
     }
 
+    #[cold]
     fn start_of(&self, process: usize) -> Option<Record> {
         if !jsonl::starts(self.members[process].whose.program)
             || process == 0 && self.plan.resumed_at.is_some()
         {
             return None;
         }
-        match &self.held {
-            Some((receiver, first)) if *receiver == process => start_before(Some(first)),
-            Some((_, first)) => {
+        let first = &self.next;
+        match self.held {
+            Some(receiver) if receiver == process => start_before(Some(first)),
+            Some(_) => {
                 start_before(None).map(|start| Record::new(start.ordinal, first.time, start.frame))
             }
             None => start_before(None),
@@ -204,9 +207,10 @@ impl Schedule<'_> {
     }
 
     /// Gives the held record its time, or lets the last time pass.
+    #[inline(always)]
     fn admit(&mut self) -> Result<(), Failed> {
         let plan = self.plan;
-        let Some((_, record)) = &mut self.held else {
+        if self.held.is_none() {
             if plan.reading.is_foreign() && self.counts.records == 0 && self.counts.malformed > 0 {
                 return Err(Failed::io(
                     "no record could be read; the first warning above says why",
@@ -219,7 +223,8 @@ impl Schedule<'_> {
                     .min(MAX_TIME),
             );
             return Ok(());
-        };
+        }
+        let record = &mut self.next;
         let late = self.timeline.late;
         let time = self
             .timeline
@@ -250,38 +255,52 @@ impl Schedule<'_> {
     }
 
     fn release(&mut self, time: u64) -> Result<Action, Failed> {
-        let (process, record) = self.held.take().ok_or(Damaged("an input"))?;
+        let process = self.held.take().ok_or(Damaged("an input"))?;
         self.timeline.now = self.timeline.now.max(time);
         self.note_due_timers();
         self.counts.records += 1;
         self.phase = Phase::After(self.timeline.now);
-        let action = self.propose(process, self.members[process].timers.firing(record), None);
+        let record = &mut self.input.record;
+        std::mem::swap(record, &mut self.next);
+        if Timers::is_order(&record.frame) {
+            *record = self.members[process].timers.firing(std::mem::take(record));
+        }
+        self.input.process = process;
+        self.input.fired_until = None;
         self.input.is_record = true;
-        action
+        self.propose_input()
     }
 
-    #[inline]
+    /// Proposes an input that the run has made.
+    #[inline(never)]
     fn propose(
         &mut self,
         process: usize,
-        mut record: Record,
+        record: Record,
         fired_until: Option<u64>,
     ) -> Result<Action, Failed> {
-        let plan = self.plan;
-        self.counts.inputs += 1;
-        self.counts.consequences += 1;
-        if self.renumbers {
-            self.members[process].ordinal += 1;
-            record = record.renumbered(self.members[process].ordinal);
-        } else if self.is_ending() {
-            record = record.renumbered(self.members[process].committed.saturating_add(1));
-        }
         self.input = Input {
             process,
             record,
             fired_until,
             is_record: false,
         };
+        self.propose_input()
+    }
+
+    #[inline(always)]
+    fn propose_input(&mut self) -> Result<Action, Failed> {
+        let plan = self.plan;
+        let process = self.input.process;
+        self.counts.inputs += 1;
+        self.counts.consequences += 1;
+        if self.renumbers {
+            self.members[process].ordinal += 1;
+            self.input.record.renumber(self.members[process].ordinal);
+        } else if self.is_ending() {
+            let ordinal = self.members[process].committed.saturating_add(1);
+            self.input.record.renumber(ordinal);
+        }
         let most = MAX_SERVICE_CONSEQUENCES + CONSEQUENCES_PER_REPORTED * self.reported;
         let limit = if plan.is_service || self.is_ending() {
             most
@@ -297,7 +316,7 @@ impl Schedule<'_> {
         }
         self.is_waiting = true;
         Ok(Action::Run {
-            process,
+            process: process as u32,
             crc: self.input.record.crc,
         })
     }
@@ -318,14 +337,23 @@ impl Schedule<'_> {
     }
 
     /// Takes the earliest timer that is due by a time, if the run fires timers in this phase.
+    #[inline(always)]
     fn fire(&mut self, until: u64) -> Option<(usize, Record)> {
-        let is_service = self.plan.is_service;
         if self.plan.timers == TimersBy::Trace
-            || !is_service && !matches!(self.phase, Phase::Before(_))
+            || !self.plan.is_service && !matches!(self.phase, Phase::Before(_))
         {
             return None;
         }
         let older = self.older_timers.take();
+        if let [only] = &self.members[..] {
+            only.timers.due(until)?;
+        }
+        self.fire_earliest(until, older)
+    }
+
+    #[inline(never)]
+    fn fire_earliest(&mut self, until: u64, older: Option<usize>) -> Option<(usize, Record)> {
+        let is_service = self.plan.is_service;
         let running = self
             .members
             .iter()

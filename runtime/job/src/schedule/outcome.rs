@@ -15,12 +15,12 @@ use pasc_vm::timer::Order;
 
 const OUTPUT: Damaged = Damaged("an output");
 
-impl Schedule<'_> {
+impl<'a> Schedule<'a> {
     /// Takes the result of the proposed input, or the code of its runtime error. `emit` gets each message that is an output of the run.
     pub(crate) fn take(
         &mut self,
         handled: Result<&Handled, ErrorCode>,
-        mut emit: impl FnMut(Whose, &Frame, &[u8]) -> Result<(), Failed>,
+        mut emit: impl FnMut(Whose<'a>, &Frame, &[u8]) -> Result<(), Failed>,
     ) -> Result<(), Failed> {
         if !std::mem::take(&mut self.is_waiting) {
             return Err(Damaged("the order of the inputs").into());
@@ -53,7 +53,9 @@ impl Schedule<'_> {
             Ok(Handled::Done { handler, outputs }) => {
                 member.did.handled += 1;
                 member.committed = record.ordinal;
-                member.timers.fired(&record.frame);
+                if Timers::is_order(&record.frame) {
+                    member.timers.fired(&record.frame);
+                }
                 *member.ran.get_mut(handler.0 as usize).ok_or(OUTPUT)? += 1;
                 let kind = member.whose.program.handlers[handler.0 as usize].kind;
                 self.check_clock(kind);
@@ -73,15 +75,21 @@ impl Schedule<'_> {
         let readers = &mut self.members[self.input.process].clock_readers;
         if readers.contains(&kind) {
             readers.clear();
-            let text = format!(
-                "{}: the program reads `now`, but no input has a time; name its column with `--time-field COLUMN`",
-                self.place()
-            );
-            self.doubt(Cause::NoTime, text);
+            self.doubt_clock();
         }
     }
 
+    #[cold]
+    fn doubt_clock(&mut self) {
+        let text = format!(
+            "{}: the program reads `now`, but no input has a time; name its column with `--time-field COLUMN`",
+            self.place()
+        );
+        self.doubt(Cause::NoTime, text);
+    }
+
     /// A false guard is a filter, but a message without any handler is lost.
+    #[inline(never)]
     fn check_handlers(&mut self, kind: HandlerKind) {
         let program = self.whose().program;
         if let HandlerKind::Message(message) = kind
@@ -102,10 +110,11 @@ impl Schedule<'_> {
     }
 
     /// Keeps a timer order, emits a message, and queues one that a process of this run will handle.
+    #[inline(never)]
     fn route(
         &mut self,
         bytes: &[u8],
-        emit: &mut impl FnMut(Whose, &Frame, &[u8]) -> Result<(), Failed>,
+        emit: &mut impl FnMut(Whose<'a>, &Frame, &[u8]) -> Result<(), Failed>,
     ) -> Result<(), Failed> {
         let sender = &mut self.members[self.input.process];
         sender.outputs += 1;

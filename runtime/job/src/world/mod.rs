@@ -38,12 +38,13 @@ use pasc_console::interrupt;
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
 use pasc_host::config::ModeName;
-use pasc_host::guard::twice;
+use pasc_host::guard::{Damaged, twice};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{Parser, Problem};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Failure, Handled};
 use side::Side;
+use std::rc::Rc;
 use std::time::Instant;
 
 pub struct World<'a> {
@@ -62,6 +63,7 @@ pub struct World<'a> {
     was_full: bool,
     code: Code,
     progress: Progress,
+    share: Rc<prompt::Share>,
     since: Instant,
 }
 
@@ -72,11 +74,26 @@ fn agreed<'a, T: PartialEq>(
     name: &'static str,
     mut step: impl FnMut(&mut Side<'a>) -> Result<T, Failed>,
 ) -> Result<T, Failed> {
-    let mut step =
-        |side: &mut Side<'a>| step(side).inspect_err(|_| side.schedule.has_failed = true);
-    match sides {
+    let mut step = |side: &mut Side<'a>| {
+        step(side).map_err(|failed| {
+            side.schedule.has_failed = true;
+            Boxed(failed.into())
+        })
+    };
+    let result = match sides {
         [only] => step(only),
         _ => twice(name, |side| step(&mut sides[side])).map(|[first, _]| first),
+    };
+    result.map_err(|Boxed(failed)| *failed)
+}
+
+/// Keeps the results of the sides small, because each input moves several of them.
+struct Boxed(Box<Failed>);
+
+impl From<Damaged> for Boxed {
+    #[cold]
+    fn from(damaged: Damaged) -> Boxed {
+        Boxed(Box::new(damaged.into()))
     }
 }
 
@@ -94,7 +111,7 @@ impl<'a> World<'a> {
                 Action::Run { .. } => self.run_input(watcher)?,
                 Action::Nothing => {}
                 Action::Doubt(doubt) => self.tell(format!("warning: {}", doubt.text))?,
-                Action::Stop(problem) => return self.stop_reading(problem),
+                Action::Stop(problem) => return self.stop_reading(*problem),
                 Action::End => break,
             }
         }
@@ -118,12 +135,14 @@ impl<'a> World<'a> {
         let mut shortage = None;
         let action = agreed(&mut self.sides, "an input", |side| {
             let action = side.next_action();
-            if matches!(&action, Ok(Action::Stop(Problem::Broken(why))) if why.is_out_of_memory()) {
-                shortage = Some(action.clone());
+            if let Ok(Action::Stop(problem)) = &action
+                && matches!(&**problem, Problem::Broken(why) if why.is_out_of_memory())
+            {
+                shortage = Some(problem.clone());
             }
             action
         });
-        shortage.unwrap_or(action)
+        shortage.map_or(action, |problem| Ok(Action::Stop(problem)))
     }
 
     #[cold]
@@ -155,24 +174,30 @@ impl<'a> World<'a> {
     }
 
     /// Ends the run after Ctrl-C, and says how far it got.
+    #[inline]
     fn stop_if_interrupted(&self) -> Result<(), Failed> {
-        if !interrupt::is_requested() {
-            return Ok(());
+        if interrupt::is_requested() {
+            return Err(self.interrupted());
         }
+        Ok(())
+    }
+
+    #[cold]
+    fn interrupted(&self) -> Failed {
         let schedule = self.schedule();
         let records = count_grouped(schedule.counts.records, "record");
-        Err(Failed::new(
+        Failed::new(
             Code::Undecided,
             format!(
                 "interrupted {} {}; {records} ran",
                 schedule.preposition(),
                 schedule.feed.place()
             ),
-        ))
+        )
     }
 
     fn run_input(&mut self, watcher: &mut dyn Watcher<'a>) -> Result<(), Failed> {
-        self.progress.step();
+        self.progress.step_with(|| self.share.percent());
         // The first inputs load most of the code that the run needs.
         if matches!(self.schedule().counts.inputs, 2 | 100 | 10_000) {
             code_check::add_new()?;
@@ -268,9 +293,15 @@ impl<'a> World<'a> {
     }
 
     /// Moves what the sides have printed to stdout's buffers.
+    #[inline]
     fn pass_on(&mut self) -> Result<(), Failed> {
         let mut out = self.out.borrow_mut();
         match &mut self.sides[..] {
+            [first, second]
+                if first.stdout.printed.is_empty() && second.stdout.printed.is_empty() =>
+            {
+                Ok(())
+            }
             [first, second] => {
                 out.take_both([&mut first.stdout.printed, &mut second.stdout.printed])
             }

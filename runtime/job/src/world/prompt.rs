@@ -3,24 +3,56 @@
 use pasc_console::interrupt;
 use pasc_console::output::Standard;
 use pasc_traces::intake::{Source, SystemFile};
-use std::cell::RefCell;
-use std::fs::File;
+use std::cell::{Cell, RefCell};
+use std::fs::{File, Metadata};
 use std::io::{self, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::rc::Rc;
 
 /// Stdout, which the files flush too.
 pub(super) type Shared = Rc<RefCell<Standard>>;
 
+/// How much of a run's files has been read. It is only for the progress line.
+pub(super) struct Share {
+    read_bytes: Cell<u64>,
+    /// `None` if an input is no regular file.
+    all_bytes: Option<u64>,
+}
+
+impl Share {
+    pub(super) fn of<'p>(files: impl Iterator<Item = &'p PathBuf>) -> Share {
+        let size = |path: &PathBuf| {
+            path.metadata()
+                .ok()
+                .filter(Metadata::is_file)
+                .map(|file| file.len())
+        };
+        Share {
+            read_bytes: Cell::new(0),
+            all_bytes: files.map(size).sum(),
+        }
+    }
+
+    pub(super) fn percent(&self) -> Option<u64> {
+        let percent = self
+            .read_bytes
+            .get()
+            .saturating_mul(100)
+            .checked_div(self.all_bytes?)?;
+        Some(percent.min(100))
+    }
+}
+
 struct Prompt {
     file: SystemFile,
     out: Shared,
+    share: Rc<Share>,
     /// Whether a peek has already waited for the next read.
     is_ready: bool,
 }
 
 /// Opens a file, or stdin for `-`.
-pub(super) fn open(path: &Path, out: &Shared) -> io::Result<Box<dyn Source>> {
+pub(super) fn open(path: &Path, out: &Shared, share: &Rc<Share>) -> io::Result<Box<dyn Source>> {
     // Opening a named pipe blocks too.
     flush(out)?;
     let file = if path.as_os_str() == "-" {
@@ -32,6 +64,7 @@ pub(super) fn open(path: &Path, out: &Shared) -> io::Result<Box<dyn Source>> {
     Ok(Box::new(Prompt {
         file: SystemFile::new(file)?,
         out: out.clone(),
+        share: share.clone(),
         is_ready: false,
     }))
 }
@@ -78,6 +111,10 @@ impl Read for Prompt {
         if !std::mem::take(&mut self.is_ready) {
             self.wait()?;
         }
-        self.file.read(buffer)
+        let count = self.file.read(buffer)?;
+        self.share
+            .read_bytes
+            .update(|bytes| bytes.saturating_add(count as u64));
+        Ok(count)
     }
 }

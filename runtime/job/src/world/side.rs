@@ -19,40 +19,57 @@ use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::intake::Opener;
 use pasc_vm::Value;
 use pasc_vm::error::ErrorCode;
+use pasc_vm::frame::Frame;
 use pasc_vm::process::Handled;
 
 /// The text for stdout, or for one result file.
-pub(super) struct Channel {
-    pub(super) printer: Printer,
+pub(super) struct Channel<'a> {
+    pub(super) printer: Printer<'a>,
     stamper: Option<Stamper>,
+    /// The last line before it was stamped.
+    line: Vec<u8>,
     /// The bytes that the world has not taken yet.
     pub(super) printed: Vec<u8>,
     /// Of the bytes that it has taken for a file.
     pub(super) sum: Sum,
 }
 
-fn append(stamper: &mut Option<Stamper>, bytes: &[u8], printed: &mut Vec<u8>) {
-    match stamper {
-        Some(stamper) => stamper.push(bytes, printed),
-        None => printed.extend_from_slice(bytes),
-    }
-}
-
-impl Channel {
-    fn open(printing: &Printing, processes: &[Whose]) -> Result<Channel, Failed> {
+impl<'a> Channel<'a> {
+    fn open(printing: &Printing, processes: &[Whose]) -> Result<Channel<'a>, Failed> {
+        let mut header = Vec::new();
         let mut channel = Channel {
-            printer: Printer::new(printing, processes)?,
+            printer: Printer::new(printing, processes, &mut header)?,
             stamper: printing.stamper(),
+            line: Vec::new(),
             printed: Vec::new(),
             sum: Sum::default(),
         };
-        let header = std::mem::take(&mut channel.printer.text);
-        channel.print(&header);
+        channel.print(header);
         Ok(channel)
     }
 
-    fn print(&mut self, line: &str) {
-        append(&mut self.stamper, line.as_bytes(), &mut self.printed);
+    fn print(&mut self, line: impl AsRef<[u8]>) {
+        match &mut self.stamper {
+            Some(stamper) => stamper.push(line.as_ref(), &mut self.printed),
+            None => self.printed.extend_from_slice(line.as_ref()),
+        }
+    }
+
+    /// Returns what [`Printer::print`] does.
+    #[inline]
+    fn print_frame(
+        &mut self,
+        whose: Whose<'a>,
+        frame: &Frame,
+        bytes: &[u8],
+    ) -> Result<bool, Failed> {
+        let Some(stamper) = &mut self.stamper else {
+            return self.printer.print(whose, frame, bytes, &mut self.printed);
+        };
+        self.line.clear();
+        let has_invalid_date = self.printer.print(whose, frame, bytes, &mut self.line)?;
+        stamper.push(&self.line, &mut self.printed);
+        Ok(has_invalid_date)
     }
 
     /// Prints the closing line of `--checksums`.
@@ -66,8 +83,8 @@ impl Channel {
 pub(super) struct Side<'a> {
     pub(super) schedule: Schedule<'a>,
     pub(super) tally: Tally,
-    pub(super) stdout: Channel,
-    pub(super) results: Vec<Channel>,
+    pub(super) stdout: Channel<'a>,
+    pub(super) results: Vec<Channel<'a>>,
     /// The frames for the watcher, until the world takes them.
     pub(super) withheld: Vec<Vec<u8>>,
     /// The state of each process that was printed last.
@@ -125,31 +142,50 @@ impl<'a> Side<'a> {
     /// Takes the result of the proposed input, and prints each message where it belongs.
     pub(super) fn take(&mut self, handled: Result<&Handled, ErrorCode>) -> Result<(), Failed> {
         let is_withheld = self.schedule.plan.delivery == Delivery::Withhold;
+        let mut has_invalid_date = false;
         self.schedule.take(handled, |whose, frame, bytes| {
             let mut results = self.results.iter_mut();
             let result = results.find(|result| result.printer.takes(frame));
             let channel = result.unwrap_or(&mut self.stdout);
             if !is_withheld {
-                let text = channel.printer.print(whose, frame, bytes)?;
-                append(&mut channel.stamper, text, &mut channel.printed);
+                has_invalid_date |= channel.print_frame(whose, frame, bytes)?;
             } else if channel.printer.takes(frame) {
                 self.withheld.push(bytes.to_vec());
             }
             Ok(())
-        })
+        })?;
+        if has_invalid_date {
+            self.doubt_invalid_date();
+        }
+        Ok(())
+    }
+
+    #[cold]
+    fn doubt_invalid_date(&mut self) {
+        let text = format!(
+            "{}: an output has a `Date` that does not exist; calculate dates with `date.add_days` and `date.add_months`, and use an `option<Date>` for a missing one",
+            self.schedule.place()
+        );
+        self.schedule.doubt(Cause::InvalidDate, text);
     }
 
     /// Prints what has changed in the states since the last call, if that was asked for.
+    #[inline]
     pub(super) fn print_changes(&mut self, machines: &mut Machines) -> Result<(), Failed> {
+        if self.schedule.plan.reports.state_changes {
+            self.print_changed_states(machines)?;
+        }
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn print_changed_states(&mut self, machines: &mut Machines) -> Result<(), Failed> {
         let Schedule {
             plan,
             members,
             counts,
             ..
         } = &self.schedule;
-        if !plan.reports.state_changes {
-            return Ok(());
-        }
         for ((member, machine), shown) in members.iter().zip(machines).zip(&mut self.shown) {
             if member.has_stopped {
                 continue;
@@ -158,7 +194,7 @@ impl<'a> Side<'a> {
                 .state()
                 .map_err(|failure| ended("reading the state", &failure))?;
             if shown.as_ref() != Some(&state) {
-                self.stdout.print(&stats::changes(
+                self.stdout.print(stats::changes(
                     member.whose,
                     counts.inputs,
                     shown.as_ref(),

@@ -34,7 +34,8 @@ pub fn run<'a>(
     let drafts = results::drafts(plans)?;
     let out = prompt::Shared::new(Standard::unlocked().into());
     let respell = |failed: Failed| Failed::new(failed.code, plan.policy.respell(failed.text));
-    let sides = open_sides(plans, &out).map_err(respell)?;
+    let share = Rc::new(prompt::Share::of(plan.reading.files()));
+    let sides = open_sides(plans, &out, &share).map_err(respell)?;
     let machines = start_machines(plan, start.image);
     // The lanes have verified their copies of the first plan's programs and options.
     for (first, second) in plan.subjects.iter().zip(&plans[1].subjects) {
@@ -59,6 +60,7 @@ pub fn run<'a>(
         was_full: false,
         code: Code::Done,
         progress: Progress::of("input"),
+        share,
         since: Instant::now(),
     };
     let _deferred = world.role.defers_interrupt.then(Deferred::begin);
@@ -66,9 +68,13 @@ pub fn run<'a>(
     Ok(world.finish(ended, watcher.as_mut()))
 }
 
-fn open_sides<'a>(plans: &'a [Plan; 2], out: &prompt::Shared) -> Result<Vec<Side<'a>>, Failed> {
-    let out = out.clone();
-    let open: Opener = Rc::new(move |path| prompt::open(path, &out));
+fn open_sides<'a>(
+    plans: &'a [Plan; 2],
+    out: &prompt::Shared,
+    share: &Rc<prompt::Share>,
+) -> Result<Vec<Side<'a>>, Failed> {
+    let (out, share) = (out.clone(), share.clone());
+    let open: Opener = Rc::new(move |path| prompt::open(path, &out, &share));
     if plans[0].mode == ModeName::Plain {
         return Ok(vec![Side::open(&plans[0], open)?]);
     }

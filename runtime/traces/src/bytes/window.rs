@@ -112,7 +112,12 @@ impl Window {
     pub(crate) fn skip(&mut self, count: usize) {
         let skipped = &self.bytes()[..count];
         let (line, column) = self.position;
-        self.position = match memrchr(b'\n', skipped) {
+        let last_break = match skipped {
+            [.., b'\n'] => Some(count - 1),
+            _ => memrchr(b'\n', skipped),
+        };
+        self.position = match last_break {
+            Some(0) => (line + 1, count - 1),
             Some(last) => {
                 let lines = memchr_iter(b'\n', skipped).count() as u64;
                 (line + lines, count - last - 1)
@@ -129,14 +134,20 @@ impl Window {
     }
 
     /// Drops bytes without changing the position, as for a byte order mark.
+    #[inline]
     pub(crate) fn advance(&mut self, count: usize) {
         self.start += count;
         // Each byte that is moved here stands for one that is dropped.
         if self.start >= self.bytes().len() {
-            self.bytes.drain(..self.start);
-            self.bytes.shrink_to(4 * ROOM_BYTES);
-            self.start = 0;
+            self.drop_skipped();
         }
+    }
+
+    #[cold]
+    fn drop_skipped(&mut self) {
+        self.bytes.drain(..self.start);
+        self.bytes.shrink_to(4 * ROOM_BYTES);
+        self.start = 0;
     }
 
     /// Reads the next piece. Returns false at the end of the input.

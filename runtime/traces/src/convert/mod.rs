@@ -7,6 +7,7 @@
 mod arrays;
 mod objects;
 mod open;
+mod usual;
 
 use crate::near::did_you_mean;
 use crate::notation::body::{Cursor, compare, push_bytes, push_value};

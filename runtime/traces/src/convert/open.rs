@@ -7,10 +7,10 @@ use super::{Mismatch, Outcome, Typed, refuse};
 use crate::notation::body::push_bytes;
 use crate::numbers;
 use crate::plan::provenance::Fact;
-use crate::plan::table::{EncodedDefault, Fill};
+use crate::plan::table::{Bound, EncodedDefault, Fill, Table};
 use crate::plan::target::{Conversion, Target};
 use crate::plan::{Column, Rules};
-use crate::records::fields::{Fields, Parts, Value};
+use crate::records::fields::{Fields, Parts, Value, Verbatim};
 use crate::records::members::{Member, Raw, listed, minified};
 use crate::spelling::{self, Unreadable, cited};
 use pasc_vm::types::TypeId;
@@ -45,37 +45,72 @@ impl Typed<'_> {
 
     pub(crate) fn open_record(mut self, rules: &Rules, fields: &Fields) -> Outcome {
         let table = rules.table(self.context.types, self.ty);
-        let unclear = |problem| {
-            Mismatch::new(rules.advised(problem, Some("choose with `--column FIELD=COLUMN`")))
-        };
-        let record = table.bind(fields, &rules.clash).map_err(unclear)?;
+        let record = table
+            .bind(fields, &rules.clash)
+            .map_err(|problem| unclear(rules, problem))?;
+        match fields {
+            Fields::Row(row) => self.fields(rules, table, &record, |member| row.verbatim(member)),
+            Fields::Object(parts) => {
+                self.fields(rules, table, &record, |member| parts.verbatim(member))
+            }
+            _ => self.fields(rules, table, &record, |member| {
+                fields.value(member).verbatim()
+            }),
+        }
+    }
+
+    #[inline(always)]
+    fn fields<'t>(
+        &mut self,
+        rules: &Rules,
+        table: &Table,
+        record: &Bound,
+        verbatim: impl Fn(usize) -> Option<Verbatim<'t>>,
+    ) -> Outcome {
         for (index, (column, fill)) in table.columns.iter().zip(&table.fills).enumerate() {
             let open = Open { rules, column };
-            let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", column.name));
-            let value = match record.value(index) {
-                None => record.nested_value(index).map_err(unclear)?,
-                value => value,
-            };
-            let is_filled = match (&value, column.fact) {
-                (Some(value), _) => self.filled(open, &fill.target, value).map_err(within)?,
-                (None, Some(fact)) if !column.is_in_file.get() => {
-                    self.fact(rules, &fill.target, fact).map_err(within)?
-                }
-                (None, _) => false,
-            };
-            if is_filled {
-                continue;
+            let value = record.member(index).and_then(&verbatim);
+            if !value.is_some_and(|value| self.usual(open, &fill.target, value)) {
+                self.any_field(open, fill, record, index)?;
             }
-            if !self.defaulted(index, fill)? {
-                return match value {
-                    Some(value) => self.part(fill.target.ty).empty(value.raw).map_err(within),
-                    None => refuse(missing(rules, &column.name, column, &fields.members())),
-                };
-            }
-            column
-                .defaults
-                .update(|count| count + u64::from(value.is_some()));
         }
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn any_field(&mut self, open: Open, fill: &Fill, record: &Bound, index: usize) -> Outcome {
+        let Open { rules, column } = open;
+        let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", column.name));
+        let value = match record.value(index) {
+            None => record
+                .nested_value(index)
+                .map_err(|problem| unclear(rules, problem))?,
+            value => value,
+        };
+        let is_filled = match (&value, column.fact) {
+            (Some(value), _) => self.filled(open, &fill.target, value).map_err(within)?,
+            (None, Some(fact)) if !column.is_in_file.get() => {
+                self.fact(rules, &fill.target, fact).map_err(within)?
+            }
+            (None, _) => false,
+        };
+        if is_filled {
+            return Ok(());
+        }
+        if !self.defaulted(index, fill)? {
+            return match value {
+                Some(value) => self.part(fill.target.ty).empty(value.raw).map_err(within),
+                None => refuse(missing(
+                    rules,
+                    &column.name,
+                    column,
+                    &record.fields.members(),
+                )),
+            };
+        }
+        column
+            .defaults
+            .update(|count| count + u64::from(value.is_some()));
         Ok(())
     }
 
@@ -116,36 +151,86 @@ impl Typed<'_> {
 
     /// Reads an element of a collection.
     pub(super) fn open_element(mut self, open: Open, target: &Target, value: &Value) -> Outcome {
-        if self.filled(open, target, value)? {
+        let is_usual = value
+            .verbatim()
+            .is_some_and(|it| self.usual(open, target, it));
+        if is_usual || self.filled(open, target, value)? {
             return Ok(());
         }
         self.unexpected(&value.raw.text().or_else(refuse)?)
     }
 
+    /// Reads a text or a number that needs no closer look. Returns false, and appends nothing, for any other value.
+    #[inline(always)]
+    fn usual(&mut self, open: Open, target: &Target, value: Verbatim) -> bool {
+        let Open { rules, column } = open;
+        let text = value.text;
+        match target.conversion {
+            _ if text.is_empty() || !column.spelling.nulls.is_empty() => return false,
+            Conversion::Text => {
+                self.push_presence(target);
+                push_bytes(text.as_bytes(), self.out);
+            }
+            Conversion::Int if let Some(int) = numbers::int(text) => {
+                rules.add_up(column, int as f64);
+                self.push_presence(target);
+                self.push_words([int]);
+            }
+            Conversion::Float | Conversion::Decimal => {
+                return self.short_number(open, target, value);
+            }
+            Conversion::Duration if let Some(micros) = column.last_time(text) => {
+                rules.add_up(column, micros as f64);
+                self.push_presence(target);
+                self.push_words([micros]);
+            }
+            _ => return false,
+        }
+        true
+    }
+
+    #[inline(never)]
+    fn short_number(&mut self, open: Open, target: &Target, value: Verbatim) -> bool {
+        let Some(number) = open.column.short_number(value) else {
+            return false;
+        };
+        self.push_presence(target);
+        if target.conversion == Conversion::Float {
+            let float = number.float();
+            open.rules.add_up(open.column, float);
+            self.push_words([float.to_bits().cast_signed()]);
+        } else {
+            let fields = number.decimal();
+            open.add_up_decimal(fields);
+            self.push_words(fields);
+        }
+        true
+    }
+
     /// Reads a value. Returns false, and appends nothing, if the value is empty and its type cannot express that.
     #[inline(always)]
     fn filled(&mut self, open: Open, target: &Target, value: &Value) -> Outcome<bool> {
-        // Most values are texts and integers that need no closer look.
-        if let Some(text) = value.verbatim()
-            && !text.is_empty()
-            && open.column.spelling.nulls.is_empty()
-        {
-            match target.conversion {
-                Conversion::Text => {
-                    self.push_presence(target);
-                    push_bytes(text.as_bytes(), self.out);
-                    return Ok(true);
-                }
-                Conversion::Int if let Some(int) = numbers::int(text) => {
-                    open.rules.add_up(open.column, int as f64);
-                    self.push_presence(target);
-                    self.push_words([int]);
-                    return Ok(true);
-                }
-                _ => {}
+        let (Raw::Json(json), false) = (value.raw, value.parts.is_empty()) else {
+            return self.filled_with_any(open, target, value);
+        };
+        match (target.conversion, json.as_bytes()) {
+            _ if !open.column.spelling.nulls.is_empty() => {
+                self.filled_with_any(open, target, value)
             }
+            (Conversion::Record, [b'{', ..]) => {
+                self.push_presence(target);
+                let record = self.part(target.present);
+                record
+                    .open_record(open.rules, &Fields::Object(value.parts))
+                    .map(|()| true)
+            }
+            (Conversion::List { element }, [b'[', ..]) => {
+                self.push_presence(target);
+                let list = self.part(target.present);
+                list.open_list(open, element, value.parts).map(|()| true)
+            }
+            _ => self.filled_with_any(open, target, value),
         }
-        self.filled_with_any(open, target, value)
     }
 
     #[inline]
@@ -305,11 +390,21 @@ impl Open<'_> {
     }
 
     fn decimal(self, raw: Raw, text: &str) -> Result<[i64; 2], Unreadable> {
-        let [whole, fraction] = self.column.number(raw, text, false)?.decimal()?;
+        let fields = self.column.number(raw, text, false)?.decimal()?;
+        self.add_up_decimal(fields);
+        Ok(fields)
+    }
+
+    #[inline]
+    fn add_up_decimal(self, [whole, fraction]: [i64; 2]) {
         self.rules
             .add_up(self.column, whole as f64 + fraction as f64 * 1e-18);
-        Ok([whole, fraction])
     }
+}
+
+#[cold]
+fn unclear(rules: &Rules, problem: String) -> Mismatch {
+    Mismatch::new(rules.advised(problem, Some("choose with `--column FIELD=COLUMN`")))
 }
 
 /// Like `str::trim`, but quick if there is nothing to trim.

@@ -22,7 +22,6 @@
 pub(crate) mod read;
 
 pub use crate::notation::parse::parse;
-pub(crate) use crate::notation::write::write_first;
 pub use crate::notation::write::{Style, hex, is_decimal, quote, write, write_as, write_body};
 pub use crate::notation::{describe, unhex};
 #[doc(hidden)]

@@ -133,7 +133,8 @@ impl<'p> Codec<'p> {
         if line.trim_ascii().is_empty() {
             return Ok(None);
         }
-        if let Some(record) = self.read_message(line, None) {
+        let mut record = Record::default();
+        if self.read_message(line, None, &mut record).is_some() {
             return Ok(Some(record));
         }
         let json =
@@ -146,8 +147,13 @@ impl<'p> Codec<'p> {
         self.take(&object_of(json, None)?, None)
     }
 
-    /// Like [`Codec::read`], but only for a [`UsualLine`].
-    pub(crate) fn read_message(&mut self, line: &[u8], rules: Option<&Rules>) -> Option<Record> {
+    /// Like [`Codec::read`], but only for a [`UsualLine`], and into a record that the caller has.
+    pub(crate) fn read_message(
+        &mut self,
+        line: &[u8],
+        rules: Option<&Rules>,
+        record: &mut Record,
+    ) -> Option<()> {
         let program = self.whose.program;
         let mut envelope = Envelope::default();
         let usual = UsualLine {
@@ -181,9 +187,8 @@ impl<'p> Codec<'p> {
                 .unwrap_or(self.whose.own)
                 .as_bytes(),
         };
-        let frame = frame::build(&header, &self.body)
-            .ok()
-            .filter(|_| time.micros <= crate::MAX_TIME)?;
+        let filled = record.fill(ordinal, time.micros, &header, &self.body);
+        filled.ok().filter(|()| time.micros <= crate::MAX_TIME)?;
         match last_number {
             Some(last) => *last = header.number,
             None => {
@@ -194,7 +199,7 @@ impl<'p> Codec<'p> {
         }
         self.ordinal = ordinal;
         self.time = time;
-        Some(Record::new(ordinal, time.micros, frame))
+        Some(())
     }
 
     /// `rules` has the options for open messages.
@@ -551,9 +556,7 @@ pub fn output_line(whose: Whose, bytes: &[u8], sender: bool) -> String {
     line
 }
 
-/// Like [`output_line`], for a caller that has a buffer, and has parsed the `bytes` into `frame`.
-#[doc(hidden)]
-pub fn push_output_line(whose: Whose, frame: &Frame, bytes: &[u8], sender: bool, out: &mut String) {
+fn push_output_line(whose: Whose, frame: &Frame, bytes: &[u8], sender: bool, out: &mut String) {
     let start = out.len();
     out.push('{');
     if sender {

@@ -8,12 +8,12 @@ use crate::line::find_message;
 use crate::notation::parse::{Key, MAX_PARTS};
 use crate::numbers;
 use crate::plan::Rules;
+use crate::records::tokens::Tokens;
 use pasc_vm::Program;
 use pasc_vm::types::TypeId;
-use serde::de::{Deserializer, Error, MapAccess, Visitor};
 use serde_json::value::RawValue;
 use std::borrow::Cow;
-use std::fmt;
+use std::marker::PhantomData;
 
 /// The keys of such a line.
 #[derive(Default)]
@@ -39,76 +39,60 @@ pub(super) struct UsualLine<'a, 't> {
 
 impl<'t> UsualLine<'_, 't> {
     /// Fills in the envelope and the body.
-    pub(super) fn read(self, line: &'t [u8]) -> Option<()> {
+    pub(super) fn read(mut self, line: &'t [u8]) -> Option<()> {
         let text = simdutf8::basic::from_utf8(line)
             .ok()
             .filter(|text| text.len() <= MAX_PARTS)?;
-        let mut parser = serde_json::Deserializer::from_str(text);
-        parser
-            .deserialize_map(self)
-            .and_then(|()| parser.end())
-            .ok()
-    }
-
-    fn entries(mut self, mut entries: impl MapAccess<'t>) -> Option<()> {
+        let tokens = &mut Tokens::new(text);
         let mut has_body = false;
-        while let Some(key) = entries.next_key::<&str>().ok()? {
+        tokens.take(b'{')?;
+        loop {
+            let key = tokens.plain_string()?;
+            tokens.take(b':')?;
             let envelope = &mut *self.envelope;
             match key {
-                "from" => set(&mut envelope.sender, entries.next_value_seed(Key).ok()?),
-                "to" => set(
-                    &mut envelope.destination,
-                    entries.next_value_seed(Key).ok()?,
-                ),
+                "from" => set(&mut envelope.sender, string(tokens)?),
+                "to" => set(&mut envelope.destination, string(tokens)?),
                 "type" => set(
                     &mut envelope.message,
-                    find_message(self.program, entries.next_value().ok()?)?,
+                    find_message(self.program, tokens.plain_string()?)?,
                 ),
-                "at" => set(&mut envelope.time, written(&mut entries)?),
-                "ordinal" => set(
-                    &mut envelope.ordinal,
-                    numbers::unsigned(written(&mut entries)?)?,
-                ),
+                "at" => set(&mut envelope.time, written(tokens)?),
+                "ordinal" => set(&mut envelope.ordinal, numbers::unsigned(written(tokens)?)?),
                 "incarnation" => set(
                     &mut envelope.incarnation,
-                    numbers::unsigned(written(&mut entries)?)?,
+                    numbers::unsigned(written(tokens)?)?,
                 ),
-                "number" => set(
-                    &mut envelope.number,
-                    numbers::unsigned(written(&mut entries)?)?,
-                ),
+                "number" => set(&mut envelope.number, numbers::unsigned(written(tokens)?)?),
                 "body" if !has_body => {
                     has_body = true;
-                    self.encode_body(&mut entries)
+                    self.encode_body(tokens)
                 }
                 _ => None,
             }?;
+            if tokens.take(b',').is_none() {
+                break;
+            }
         }
+        tokens.take(b'}').filter(|()| tokens.is_at_end())?;
         if !has_body {
             self.body.clear();
-            return self
-                .program
-                .types
-                .fields(self.envelope.message?)
-                .is_empty()
-                .then_some(());
+            let fields = self.program.types.fields(self.envelope.message?);
+            return fields.is_empty().then_some(());
         }
         Some(())
     }
 
-    fn encode_body(&mut self, entries: &mut impl MapAccess<'t>) -> Option<()> {
+    fn encode_body(&mut self, tokens: &mut Tokens) -> Option<()> {
         let message = self.envelope.message?;
         if self.open.contains(&message) {
             *self.body =
-                encode_open_text(self.program, self.rules, message, written(entries)?).ok()?;
+                encode_open_text(self.program, self.rules, message, written(tokens)?).ok()?;
             return Some(());
         }
         self.body.clear();
         let context = Context::of(self.program, Origin::Trace).for_text();
-        entries
-            .next_value_seed(Typed::new(&context, message, self.body))
-            .ok()?
-            .ok()
+        Typed::new(&context, message, self.body).next_value(tokens)
     }
 }
 
@@ -117,19 +101,14 @@ fn set<T>(place: &mut Option<T>, value: T) -> Option<()> {
     place.replace(value).is_none().then_some(())
 }
 
-fn written<'t>(entries: &mut impl MapAccess<'t>) -> Option<&'t str> {
-    entries.next_value().ok().map(RawValue::get)
+#[inline]
+fn string<'t>(tokens: &mut Tokens<'t>) -> Option<Cow<'t, str>> {
+    let plain = tokens.plain_string().map(Cow::Borrowed);
+    plain.or_else(|| tokens.deserialize(Key))
 }
 
-impl<'t> Visitor<'t> for UsualLine<'_, 't> {
-    type Value = ();
-
-    fn expecting(&self, f: &mut fmt::Formatter) -> fmt::Result {
-        f.write_str("a message")
-    }
-
-    fn visit_map<A: MapAccess<'t>>(self, entries: A) -> Result<(), A::Error> {
-        self.entries(entries)
-            .ok_or_else(|| A::Error::custom("not a usual message"))
-    }
+fn written<'t>(tokens: &mut Tokens<'t>) -> Option<&'t str> {
+    tokens
+        .deserialize(PhantomData::<&RawValue>)
+        .map(RawValue::get)
 }

@@ -20,7 +20,7 @@ use crate::spelling::{cited, names};
 use crate::unusable::Unusable;
 use malformed::MalformedAs;
 use pasc_vm::Program;
-use pasc_vm::frame::{self, Header, MAX_ADDRESS_BYTES};
+use pasc_vm::frame::{Header, MAX_ADDRESS_BYTES};
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::TypeId;
 use std::collections::BTreeMap;
@@ -222,22 +222,31 @@ impl<'p> Messages<'p> {
         Ok(())
     }
 
-    /// The input for a record; `None` if the program has no message for its type.
+    /// Puts the input for a record into `input`. Returns false if the program has no message for its type.
+    #[inline]
     pub(crate) fn input(
         &mut self,
         rules: &Rules,
         found: &Scanned,
-    ) -> Result<Option<Record>, String> {
+        input: &mut Record,
+    ) -> Result<bool, String> {
         let fields = &found.fields;
         if self.takes_facts {
             let text = if self.takes_text { found.text } else { &[] };
             rules.provenance.borrow_mut().start_record(found.line, text);
         }
         let program = self.whose.program;
-        let Some(message) = self.message(rules, fields)? else {
-            return Ok(None);
+        let message = match self.type_path {
+            Some(_) => self.message(rules, fields)?,
+            None => self.fixed,
         };
-        let time = self.time(rules, fields)?;
+        let Some(message) = message else {
+            return Ok(false);
+        };
+        let time = match self.time_paths[..] {
+            [] => 0,
+            _ => self.time(rules, fields)?,
+        };
         let sender = match &mut self.sender_path {
             Some(path) => path.require(fields, "--sender-field", &rules.clash)?.1,
             None => SENDER.into(),
@@ -259,7 +268,7 @@ impl<'p> Messages<'p> {
             None => typed.open_record(rules, fields),
         };
         outcome.map_err(|mismatch| format!("{}{mismatch}", program.types.name(message)))?;
-        self.record(message, time, &sender).map(Some)
+        self.wrap(message, time, &sender, input).map(|()| true)
     }
 
     /// The input for a malformed record, if an option names a message for it. It has the time of the input before it, or 0.
@@ -269,12 +278,21 @@ impl<'p> Messages<'p> {
         let file = &rules.provenance.borrow().file;
         self.body.clear();
         malformed_as.push_body(self.whose.program, file, record, &mut self.body)?;
-        self.record(message, self.last_time, SENDER).ok()
+        let mut input = Record::default();
+        self.wrap(message, self.last_time, SENDER, &mut input)
+            .ok()?;
+        Some(input)
     }
 
     /// Wraps the present body.
     #[inline]
-    fn record(&mut self, message: TypeId, time: u64, sender: &str) -> Result<Record, String> {
+    fn wrap(
+        &mut self,
+        message: TypeId,
+        time: u64,
+        sender: &str,
+        input: &mut Record,
+    ) -> Result<(), String> {
         // One count for all senders keeps the memory bounded.
         let header = Header {
             fingerprint: self.whose.program.types.fingerprint(message),
@@ -283,14 +301,10 @@ impl<'p> Messages<'p> {
             sender: sender.as_bytes(),
             destination: self.whose.own.as_bytes(),
         };
-        let record = Record::new(
-            self.first_ordinal + self.count,
-            time,
-            frame::build(&header, &self.body)?,
-        );
+        input.fill(self.first_ordinal + self.count, time, &header, &self.body)?;
         self.count += 1;
         self.last_time = time;
-        Ok(record)
+        Ok(())
     }
 
     /// Names the types that have no message.
@@ -310,6 +324,7 @@ impl<'p> Messages<'p> {
         })
     }
 
+    #[inline(never)]
     fn message(&mut self, rules: &Rules, fields: &Fields) -> Result<Option<TypeId>, String> {
         let Some(path) = &mut self.type_path else {
             return Ok(self.fixed);
@@ -330,6 +345,7 @@ impl<'p> Messages<'p> {
         Ok(message)
     }
 
+    #[inline(never)]
     fn time(&mut self, rules: &Rules, fields: &Fields) -> Result<u64, String> {
         let Some((first, others)) = self.time_paths.split_first_mut() else {
             return Ok(0);

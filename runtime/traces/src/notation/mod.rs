@@ -3,6 +3,7 @@
 pub(crate) mod body;
 pub(crate) mod parse;
 pub(crate) mod places;
+pub(crate) mod words;
 pub(crate) mod write;
 
 use serde_json::Value as Json;

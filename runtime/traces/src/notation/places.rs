@@ -5,7 +5,7 @@
 pub(crate) struct Places<'s> {
     /// Each is for all fields, or for one that is named as `net` or `Invoice.net`.
     settings: &'s [(Option<String>, u32)],
-    count: u32,
+    pub(crate) count: u32,
 }
 
 impl<'s> Places<'s> {
@@ -31,7 +31,7 @@ impl<'s> Places<'s> {
         self
     }
 
-    /// Pads the number that `out` has from `start` on. A float such as `inf` or `1e300` stays as it is.
+    /// Pads the float that `out` has from `start` on. One such as `inf` or `1e300` stays as it is.
     #[inline]
     pub(crate) fn pad(self, start: usize, out: &mut String) {
         if self.count == 0 || out[start..].contains(char::is_alphabetic) {

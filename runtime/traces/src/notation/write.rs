@@ -2,6 +2,7 @@
 
 use super::body::{Cursor, compare, push_value};
 use crate::notation::places::Places;
+use crate::notation::words::{Word, any_word};
 use crate::numbers::{confirm, push_float, push_int};
 use crate::spelling::dates::{self, is_date};
 use crate::spelling::numbers::write_decimal;
@@ -86,6 +87,7 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
         is_message: false,
         input: Cursor(&bytes),
         out,
+        has_invalid_date: false,
     };
     // A simple value says itself what it is, and callers may rely on that.
     match value {
@@ -108,30 +110,41 @@ pub fn write_body(
     body: &[u8],
     out: &mut String,
 ) -> Option<()> {
-    write_first(style, Places::default(), types, ty, body, out)?
-        .is_empty()
-        .then_some(())
+    let written = write_first(style, Places::default(), types, ty, Cursor(body), out)?;
+    (written.bytes == body.len()).then_some(())
 }
 
-/// Like [`write_body`], for the value that the bytes start with. Returns the bytes after it.
-pub(crate) fn write_first<'b>(
+/// About a value that has been written.
+pub(crate) struct Written {
+    /// The length of its encoding.
+    pub(crate) bytes: usize,
+    /// Whether it has a `Date` that does not exist.
+    pub(crate) has_invalid_date: bool,
+}
+
+/// Like [`write_body`], for the value that the bytes start with.
+pub(crate) fn write_first(
     style: Style,
     places: Places,
     types: &TypeTable,
     ty: TypeId,
-    body: &'b [u8],
+    input: Cursor,
     out: &mut String,
-) -> Option<&'b [u8]> {
+) -> Option<Written> {
     let mut writer = Writer {
         style,
         types,
         places,
         is_message: true,
-        input: Cursor(body),
+        input,
         out,
+        has_invalid_date: false,
     };
     writer.value(ty)?;
-    Some(&body[body.len() - writer.input.0.len()..])
+    Some(Written {
+        bytes: input.0.len() - writer.input.0.len(),
+        has_invalid_date: writer.has_invalid_date,
+    })
 }
 
 struct Writer<'a> {
@@ -142,6 +155,7 @@ struct Writer<'a> {
     is_message: bool,
     input: Cursor<'a>,
     out: &'a mut String,
+    has_invalid_date: bool,
 }
 
 impl<'a> Writer<'a> {
@@ -194,6 +208,11 @@ impl<'a> Writer<'a> {
             Type::Set { element } | Type::OrderedSet { element } => self.set(*element)?,
             Type::Map { key, value } | Type::OrderedMap { key, value } => self.map(*key, *value)?,
             Type::Record { name, fields } => {
+                if is_date(self.types, ty) {
+                    let mut ahead = self.input;
+                    let date = [ahead.int()?, ahead.int()?, ahead.int()?];
+                    self.has_invalid_date |= dates::valid(date).is_none();
+                }
                 let places = self.places;
                 self.out.push('{');
                 for (index, field) in fields.iter().enumerate() {
@@ -243,9 +262,7 @@ impl<'a> Writer<'a> {
                 if self.style == Style::Snapshot {
                     return self.quoted_decimal();
                 }
-                let start = self.out.len();
-                write_decimal(input.int()?, input.int()?, self.out)?;
-                self.places.pad(start, self.out);
+                write_decimal(input.int()?, input.int()?, self.places.count, self.out)?;
             }
             Type::Record { .. } if self.style.is_for_people() && is_date(self.types, ty) => {
                 let date = dates::valid([input.int()?, input.int()?, input.int()?])?;
@@ -261,7 +278,7 @@ impl<'a> Writer<'a> {
     fn quoted_decimal(&mut self) -> Option<()> {
         let mut input = self.input;
         let mut digits = String::new();
-        write_decimal(input.int()?, input.int()?, &mut digits)?;
+        write_decimal(input.int()?, input.int()?, 0, &mut digits)?;
         quote(&digits, self.out);
         self.input = input;
         Some(())
@@ -390,7 +407,7 @@ pub(crate) fn has_text_keys(types: &TypeTable, key: TypeId) -> bool {
 /// Appends a JSON string.
 #[inline]
 pub fn quote(text: &str, out: &mut String) {
-    if needs_escapes(text.as_bytes()) {
+    if any_word(text.as_bytes(), needing_escapes) {
         return quote_with_escapes(text, out);
     }
     out.push('"');
@@ -403,31 +420,10 @@ fn quote_with_escapes(text: &str, out: &mut String) {
     out.push_str(&Json::from(text).to_string());
 }
 
-/// Most texts are short, so this tests eight bytes at once, in words that may overlap.
+/// Finds the bytes that a JSON string must escape.
 #[inline]
-fn needs_escapes(text: &[u8]) -> bool {
-    let has_special = |bytes: [u8; 8]| {
-        let word = u64::from_le_bytes(bytes);
-        let all = |byte| u64::from_le_bytes([byte; 8]);
-        let below = |word: u64, limit| word.wrapping_sub(all(limit)) & !word;
-        (below(word, b' ') | below(word ^ all(b'"'), 1) | below(word ^ all(b'\\'), 1)) & all(0x80)
-            != 0
-    };
-    if let Some(last) = text.last_chunk() {
-        text.as_chunks()
-            .0
-            .iter()
-            .chain([last])
-            .any(|word| has_special(*word))
-    } else if let Some((first, last)) = text.first_chunk().zip(text.last_chunk()) {
-        has_special(
-            (u64::from(u32::from_le_bytes(*first)) << 32 | u64::from(u32::from_le_bytes(*last)))
-                .to_le_bytes(),
-        )
-    } else {
-        text.iter()
-            .any(|byte| matches!(byte, ..b' ' | b'"' | b'\\'))
-    }
+pub(crate) fn needing_escapes(word: Word) -> u64 {
+    word.below(b' ') | word.equal_to(b'"') | word.equal_to(b'\\')
 }
 
 /// Two digits for each byte.

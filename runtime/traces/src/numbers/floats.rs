@@ -34,6 +34,24 @@ pub(super) fn is_nearest(text: &str, number: f64) -> bool {
         && (bits == 0 || is_inside(decimal.compare_with_midpoint_after(bits - 1).reverse()))
 }
 
+/// Whether a float is the nearest one to a quotient of numbers with at most 15 digits. Such a quotient is never a tie.
+#[inline]
+pub(crate) fn is_nearest_quotient(dividend: u64, divisor: u64, number: f64) -> bool {
+    const LEADING_BIT: u64 = 1 << FRACTION_BITS;
+    let bits = number.to_bits();
+    let mantissa = bits % LEADING_BIT + LEADING_BIT;
+    // The float is the mantissa divided by two to the power of this.
+    let twos = 1075_u64.wrapping_sub(bits >> FRACTION_BITS);
+    if dividend == 0 || twos >= u128::from(dividend).leading_zeros().into() {
+        return dividend == 0 && bits == 0;
+    }
+    let exact = u128::from(dividend) << twos;
+    let rounded = u128::from(mantissa) * u128::from(divisor);
+    // The neighbour below a power of two is half as far away.
+    let halvings = 1 + u32::from(mantissa == LEADING_BIT && exact < rounded);
+    exact.abs_diff(rounded) <= u128::from(divisor >> halvings)
+}
+
 /// `digits` times ten to the power of `exponent`.
 struct Decimal {
     digits: Natural,
@@ -205,6 +223,23 @@ mod tests {
             ] {
                 assert_only_the_nearest_passes(&text);
             }
+        }
+    }
+
+    #[test]
+    fn only_the_nearest_quotient_passes() {
+        let mut random = Random(1);
+        for _ in 0..20_000 {
+            let dividend = random.below(10_u64.pow(15)) >> random.below(52);
+            let divisor = 10_u64.pow(random.below(15) as u32);
+            let bits = (dividend as f64 / divisor as f64).to_bits();
+            let passes = |bits| super::is_nearest_quotient(dividend, divisor, f64::from_bits(bits));
+            let flipped = (0..64).map(|bit| bits ^ 1 << bit);
+            assert!(passes(bits), "{dividend} / {divisor}");
+            assert!(
+                !flipped.chain([bits + 1, bits.wrapping_sub(1)]).any(passes),
+                "{dividend} / {divisor}"
+            );
         }
     }
 

@@ -8,6 +8,8 @@
 pub(crate) mod calendar;
 mod floats;
 
+pub(crate) use floats::is_nearest_quotient;
+
 use pasc_vm::Float;
 use serde_json::Value as Json;
 use std::fmt::Write;
@@ -62,10 +64,38 @@ pub fn to_text(json: impl Into<Json>) -> String {
 /// Appends an integer.
 #[inline]
 pub fn push_int(int: i64, out: &mut String) {
-    let mut buffer = itoa::Buffer::new();
+    put_int(int, out);
+}
+
+#[inline]
+pub(crate) fn put_int(int: i64, out: &mut impl Sink) {
+    out.put(int_text(int, &mut itoa::Buffer::new()));
+}
+
+#[inline]
+pub(crate) fn int_text(int: i64, buffer: &mut itoa::Buffer) -> &str {
     let text = buffer.format(int);
     confirm(spells(text, int < 0, int.unsigned_abs()));
-    out.push_str(text);
+    text
+}
+
+/// A buffer of text or of bytes.
+pub(crate) trait Sink {
+    fn put(&mut self, text: &str);
+}
+
+impl Sink for String {
+    #[inline]
+    fn put(&mut self, text: &str) {
+        self.push_str(text);
+    }
+}
+
+impl Sink for Vec<u8> {
+    #[inline]
+    fn put(&mut self, text: &str) {
+        self.extend_from_slice(text.as_bytes());
+    }
 }
 
 /// Whether a text is this integer. It may have a `+` and leading zeros.
@@ -80,6 +110,18 @@ fn spells(text: &str, is_negative: bool, size: u64) -> bool {
         value.wrapping_mul(10).wrapping_add(u64::from(digit ^ b'0'))
     });
     value == size && (has_minus == is_negative || size == 0)
+}
+
+/// Whether the digits of a text, without its points and commas, have this value.
+#[inline]
+pub(crate) fn has_digits(text: &[u8], size: u64) -> bool {
+    // From the back, so that this is not the same calculation again.
+    let digits = text.iter().rev().filter(|byte| **byte >= b'0');
+    let (value, _) = digits.fold((0_u64, 1_u64), |(value, unit), digit| {
+        let term = unit.wrapping_mul(u64::from(digit ^ b'0'));
+        (value.wrapping_add(term), unit.wrapping_mul(10))
+    });
+    value == size
 }
 
 /// Like [`Float::parse`].

@@ -2,6 +2,7 @@
 
 use super::{Parser, Source, Step};
 use crate::foreign::Records;
+use crate::record::Record;
 use crate::records::Malformed;
 use crate::stream::Stream;
 use crate::unusable::{Problem, Unusable, shown};
@@ -27,8 +28,8 @@ impl Parser<'_> {
         Ok(records)
     }
 
-    #[inline]
-    pub(super) fn step_foreign(&mut self) -> Result<Step, Problem> {
+    #[inline(never)]
+    pub(super) fn step_foreign(&mut self, input: &mut Record) -> Result<Step<()>, Problem> {
         let Some(Source::Foreign(records)) = &mut self.source else {
             return Ok(Step::End);
         };
@@ -37,7 +38,7 @@ impl Parser<'_> {
         self.is_malformed = false;
         let read = records.scan(|found| {
             self.number = found.line;
-            self.messages.input(rules, found).map_err(|reason| {
+            self.messages.input(rules, found, input).map_err(|reason| {
                 Box::new(Malformed {
                     line: found.line,
                     text: found.text.to_vec(),
@@ -56,34 +57,34 @@ impl Parser<'_> {
                 .extend(self.present.wrong_checksum(&self.name, line));
         }
         match read {
-            Ok(Some(Ok(Some(record)))) => {
+            Ok(Some(Ok(true))) => {
                 records.accept(rules.summed_terms.get());
-                Ok(Step::Record(0, record))
+                Ok(Step::Record(0, ()))
             }
-            Ok(Some(Ok(None))) => {
+            Ok(Some(Ok(false))) => {
                 self.doubt_unknown_type();
                 Ok(Step::Skipped)
             }
             Ok(Some(Err(record))) => {
                 let problem = Problem::Malformed(format!("{}: {}", self.place(), record.reason));
-                self.pass_on(*record).ok_or(problem)
+                self.pass_on(*record, input).ok_or(problem)
             }
             Ok(None) if records.is_in_footer() => Ok(Step::Skipped),
             Ok(None) => Ok(Step::End),
             Err(problem) => records
                 .take_malformed()
-                .and_then(|record| self.pass_on(record))
+                .and_then(|record| self.pass_on(record, input))
                 .ok_or(problem),
         }
     }
 
     /// `None` unless an option names a message for malformed records.
     #[cold]
-    fn pass_on(&mut self, record: Malformed) -> Option<Step> {
+    fn pass_on(&mut self, record: Malformed, input: &mut Record) -> Option<Step<()>> {
         let line = record.line;
-        let input = self.messages.malformed_input(&self.rules[0], record)?;
+        *input = self.messages.malformed_input(&self.rules[0], record)?;
         self.number = line;
         self.is_malformed = true;
-        Some(Step::Record(0, input))
+        Some(Step::Record(0, ()))
     }
 }

@@ -89,12 +89,23 @@ pub struct Remarks {
 /// What a parser has found next.
 #[doc(hidden)]
 #[derive(PartialEq, Eq)]
-pub enum Step {
+pub enum Step<R = Record> {
     /// An input, after the number of its process.
-    Record(usize, Record),
+    Record(usize, R),
     /// Something that is no input. Returning here lets the other parser catch up, so that few bytes wait for it.
     Skipped,
     End,
+}
+
+impl Step<()> {
+    /// Adds the record that the step has filled.
+    pub fn with(self, record: Record) -> Step {
+        match self {
+            Step::Record(process, ()) => Step::Record(process, record),
+            Step::Skipped => Step::Skipped,
+            Step::End => Step::End,
+        }
+    }
 }
 
 /// Parses a trace of one process or of several.
@@ -293,6 +304,7 @@ impl<'p> Parser<'p> {
     }
 
     /// Whether the last record's time is a date, rather than the time since some start. `None` if the trace does not say.
+    #[inline]
     pub fn has_date(&self, process: usize) -> Option<bool> {
         match self.source.as_ref()? {
             Source::Jsonl(..) => self.codecs[process].time.is_date,
@@ -373,32 +385,58 @@ impl<'p> Parser<'p> {
         !self.may_be_damaged || last.is_intact()
     }
 
-    #[inline]
     pub fn step(&mut self) -> Result<Step, Problem> {
-        Ok(match self.step_in_file()? {
-            Step::Record(index, record) => {
+        let mut record = Record::default();
+        Ok(self.step_into(&mut record)?.with(record))
+    }
+
+    /// Like [`Parser::step`], but it reuses a record. Without a new one, that is left with any content.
+    #[inline]
+    pub fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
+        let step = match self.source {
+            Some(Source::Foreign(_)) => self.step_foreign(record)?,
+            _ => self.step_in_trace(record)?,
+        };
+        Ok(match step {
+            Step::Record(index, ()) => {
                 self.records += 1;
-                Step::Record(index, record.converted(self.processes[index].program))
+                Step::Record(index, ())
             }
             Step::End if !self.open_next().map_err(Problem::Broken)? => Step::End,
             Step::End | Step::Skipped => Step::Skipped,
         })
     }
 
-    fn step_in_file(&mut self) -> Result<Step, Problem> {
-        self.may_be_damaged = self.form() == Form::Frames;
+    fn step_in_trace(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
+        if let Some(Source::Jsonl(stream, objects)) = &mut self.source
+            && let [codec] = &mut self.codecs[..]
+            && let Some(()) = objects.read_line(&mut stream.input, |line| {
+                codec.read_message(line, self.rules.first(), record)
+            })?
+        {
+            self.may_be_damaged = false;
+            self.resembles_trace = true;
+            self.number = objects.line();
+            return Ok(Step::Record(0, ()));
+        }
+        let Some((index, next)) = self.any_input()? else {
+            return Ok(Step::End);
+        };
+        *record = next.converted(self.processes[index].program);
+        Ok(Step::Record(index, ()))
+    }
+
+    /// The next record of a trace, after the number of its process.
+    #[inline(never)]
+    fn any_input(&mut self) -> Result<Option<(usize, Record)>, Problem> {
+        self.may_be_damaged = true;
         let (input, objects) = match &mut self.source {
-            None => return Ok(Step::End),
+            None | Some(Source::Foreign(_)) => return Ok(None),
             Some(Source::Jsonl(stream, objects)) => (&mut stream.input, objects),
-            Some(Source::Foreign(_)) => return self.step_foreign(),
             Some(Source::Frames(stream, frames)) => {
                 self.number += 1;
                 let next = frames.read(&mut stream.input);
-                let next = next.map(|record| {
-                    record.map_or(Step::End, |record| {
-                        Step::Record(self.receiver(&record), record)
-                    })
-                });
+                let next = next.map(|record| record.map(|record| (self.receiver(&record), record)));
                 return next.map_err(|problem| match problem {
                     frames::Problem::Malformed(text) => {
                         Problem::Malformed(format!("{}: {text}", self.place()))
@@ -409,22 +447,13 @@ impl<'p> Parser<'p> {
                 });
             }
         };
-        if let [codec] = &mut self.codecs[..]
-            && let Some(record) =
-                objects.read_line(input, |line| codec.read_message(line, self.rules.first()))?
-        {
-            self.resembles_trace = true;
-            self.number = objects.line();
-            return Ok(Step::Record(0, record));
-        }
-        self.may_be_damaged = true;
         self.fits_if_open = None;
         let json = objects.read(input);
         if !matches!(json, Err(Problem::Broken(_))) {
             self.number = objects.line();
         }
         let Some(json) = json? else {
-            return Ok(Step::End);
+            return Ok(None);
         };
         let malformed = |text| Problem::Malformed(format!("{}:{}: {text}", self.name, self.number));
         let index = jsonl::receiver_of(&json, &self.processes).map_err(malformed)?;
@@ -441,7 +470,7 @@ impl<'p> Parser<'p> {
         for codec in &mut self.codecs {
             codec.time = time;
         }
-        Ok(Step::Record(index, record))
+        Ok(Some((index, record)))
     }
 
     /// The number of the process that a binary record is for.

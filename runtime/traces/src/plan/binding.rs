@@ -4,7 +4,7 @@
 //! size. Records mostly have the same keys as the one before, so that is tried first.
 
 use super::spellings::{Clash, FirstSpelling, Signature};
-use crate::records::fields::{Fields, Parts};
+use crate::records::fields::{Fields, Parts, first_word};
 use crate::spelling::{cited, names};
 use std::collections::{HashMap, HashSet};
 use std::num::NonZeroUsize;
@@ -59,6 +59,7 @@ struct Slot {
 
 struct Learned {
     key: Box<[u8]>,
+    first_word: u64,
     matches: Matches,
 }
 
@@ -78,6 +79,8 @@ pub(super) struct Binding {
     by_key: HashMap<Box<[u8]>, usize, foldhash::fast::RandomState>,
     /// The key that was last seen at each place in an object.
     recent: Vec<usize>,
+    /// For each place, the slot that its member has filled. It is empty unless the last two records had the same keys.
+    shape: Vec<Option<usize>>,
     /// Some names of the present file that match nothing.
     pub(super) unused: HashSet<String, foldhash::fast::RandomState>,
 }
@@ -127,15 +130,34 @@ impl Binding {
     }
 
     /// Takes the next record. Returns false if it certainly has only wanted names that an earlier one had.
-    #[inline]
+    #[inline(always)]
     pub(super) fn bind(&mut self, fields: &Fields, clash: &Clash) -> bool {
-        if self.has_header && fields.has_header() {
-            return false;
+        match fields {
+            Fields::Object(parts) if !self.shape.is_empty() && self.bind_shape(*parts) => false,
+            _ if self.has_header && fields.has_header() => false,
+            _ => self.bind_anew(fields, clash),
         }
-        self.bind_anew(fields, clash)
     }
 
+    /// Returns false if the object does not have the keys of the last one.
+    #[inline(never)]
+    fn bind_shape(&mut self, parts: Parts) -> bool {
+        let mut members = parts.indexes();
+        for (slot, recent) in self.shape.iter().zip(&self.recent) {
+            let is_same = |member: &usize| self.learned[*recent].is_key_of(parts, *member);
+            let Some(member) = members.next().filter(is_same) else {
+                return false;
+            };
+            if let Some(slot) = slot {
+                self.slots[*slot].member = member;
+            }
+        }
+        members.next().is_none()
+    }
+
+    #[inline(never)]
     fn bind_anew(&mut self, fields: &Fields, clash: &Clash) -> bool {
+        self.shape.clear();
         self.slots.fill(Slot::default());
         self.is_contested = false;
         self.has_header = fields.has_header();
@@ -175,15 +197,26 @@ impl Binding {
     }
 
     fn bind_keys(&mut self, parts: Parts) {
+        let mut has_same_keys = true;
         for (place, member) in parts.indexes().enumerate() {
-            let key = parts.written_key(member);
             let recent = self.recent.get(place).map(|index| &self.learned[*index]);
             self.is_contested |= match recent {
-                Some(recent) if *recent.key == *key => {
+                Some(recent) if recent.is_key_of(parts, member) => {
                     recent.matches.offer(member, &mut self.slots)
                 }
-                _ => self.bind_key(parts, member, place),
+                _ => {
+                    has_same_keys = false;
+                    self.bind_key(parts, member, place)
+                }
             };
+        }
+        if has_same_keys && !self.is_contested {
+            let slot_of = |(member, recent): (usize, &usize)| {
+                let &(slot, _) = self.learned[*recent].matches.wanted.first()?;
+                (self.slots[slot].member == member).then_some(slot)
+            };
+            self.shape
+                .extend(parts.indexes().zip(&self.recent).map(slot_of));
         }
     }
 
@@ -218,6 +251,7 @@ impl Binding {
         self.by_key.insert(key.into(), index);
         self.learned.push(Learned {
             key: key.into(),
+            first_word: first_word(key),
             matches,
         });
         index
@@ -292,6 +326,13 @@ impl Binding {
     }
 }
 
+impl Learned {
+    #[inline]
+    fn is_key_of(&self, parts: Parts, member: usize) -> bool {
+        parts.has_key(member, &self.key, self.first_word)
+    }
+}
+
 impl Matches {
     /// Returns whether the member is in a contest.
     #[inline]
@@ -350,6 +391,23 @@ mod tests {
         ] {
             assert_eq!(bind(&mut binding, object), Ok(member));
             assert_eq!(binding.learned.len(), 2);
+        }
+    }
+
+    #[test]
+    fn the_same_keys_are_found_after_values_of_any_size() {
+        let mut binding = payee();
+        for (object, member) in [
+            (r#"{"a":[],"payeeName":2,"payee_name":3}"#, Some(2)),
+            (r#"{"a":[1],"payeeName":2,"payee_name":3}"#, Some(3)),
+            (r#"{"a":[1,2],"payeeName":2,"payee_name":3}"#, Some(4)),
+            (r#"{"a":[],"payeeName":2}"#, Some(1)),
+            (r#"{"a":[1],"payeeName":2}"#, Some(2)),
+            (r#"{"a":[]}"#, None),
+            (r#"{"a":[]}"#, None),
+            (r#"{"a":[],"payeeName":2}"#, Some(1)),
+        ] {
+            assert_eq!(bind(&mut binding, object), Ok(member), "{object}");
         }
     }
 

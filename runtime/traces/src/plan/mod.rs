@@ -17,9 +17,11 @@ pub(crate) mod target;
 
 use crate::doubt::Doubt;
 use crate::options::FieldOptions;
+use crate::records::fields::Verbatim;
 use crate::records::members::Raw;
 use crate::spelling::dates::{self, Date};
 use crate::spelling::numbers::{Mark, Number};
+use crate::spelling::short::Short;
 use crate::spelling::times::{self, DateOrder};
 use crate::spelling::{Spelling, Unreadable, cited};
 use choices::Choices;
@@ -264,6 +266,22 @@ impl Column {
             .ok_or(Unreadable::MixedMarks)
     }
 
+    /// Like [`Column::number`], for a float or a `Decimal` in the usual spelling. `None` also where that has an error to give.
+    #[inline]
+    pub(crate) fn short_number(&self, value: Verbatim) -> Option<Short> {
+        let number = Short::read(value.text)?;
+        let is_clear = match self.spelling.decimal_mark {
+            _ if !value.is_text => return Some(number),
+            Some(mark) => number.mark.is_none_or(|shown| shown == mark),
+            None if number.may_be_thousands() => {
+                number.mark == Some(Mark::Point) && value.trusts_point
+            }
+            None => true,
+        };
+        (is_clear && self.spelling.symbol.is_none() && agrees(&self.mark, number.mark))
+            .then_some(number)
+    }
+
     pub(crate) fn date(&self, text: &str) -> Result<Date, Unreadable> {
         if let Some(date) = self.last_date.get(text) {
             return Ok(date);
@@ -276,8 +294,14 @@ impl Column {
         Ok(date)
     }
 
+    /// The time of the record before, if this is its text.
+    #[inline]
+    pub(crate) fn last_time(&self, text: &str) -> Option<i64> {
+        self.last_time.get(text)
+    }
+
     pub(crate) fn micros(&self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
-        if let Some(micros) = self.last_time.get(text) {
+        if let Some(micros) = self.last_time(text) {
             return Ok(micros);
         }
         match times::time(text, &self.spelling) {

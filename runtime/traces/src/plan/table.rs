@@ -43,7 +43,7 @@ pub(crate) struct EncodedDefault {
 pub(crate) struct Bound<'b, 'r, 't> {
     table: &'b Table,
     binding: RefMut<'b, Binding>,
-    fields: &'b Fields<'r, 't>,
+    pub(crate) fields: &'b Fields<'r, 't>,
     clash: &'b Clash,
 }
 
@@ -140,7 +140,13 @@ impl Table {
 }
 
 impl<'r, 't> Bound<'_, 'r, 't> {
-    /// The value of the member that has a field's name.
+    /// The index of the member that has a field's name.
+    #[inline(always)]
+    pub(crate) fn member(&self, field: usize) -> Option<usize> {
+        self.binding.member(field)
+    }
+
+    /// The value of that member.
     #[inline(always)]
     pub(crate) fn value(&self, field: usize) -> Option<Value<'r, 't>> {
         Some(self.fields.value(self.binding.member(field)?))

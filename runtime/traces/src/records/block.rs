@@ -33,8 +33,15 @@ impl Block {
             .cast_unsigned()
     }
 
+    /// The bytes at which the plain text of a JSON string stops.
     #[inline]
-    pub(super) fn at_most(self, byte: u8) -> u32 {
+    pub(super) fn string_stops(self) -> u32 {
+        const LAST_CONTROL: u8 = 0x1f;
+        self.equal_to(b'"') | self.equal_to(b'\\') | self.at_most(LAST_CONTROL)
+    }
+
+    #[inline]
+    fn at_most(self, byte: u8) -> u32 {
         self.0
             .min(u8x16::splat(byte))
             .cmp_eq(self.0)

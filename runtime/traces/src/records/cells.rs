@@ -100,20 +100,23 @@ impl Cells {
     fn split_plain(&mut self) -> bool {
         self.text.push_str(PADDING);
         let (blocks, _) = self.text.as_bytes().as_chunks::<BLOCK_BYTES>();
+        // Local variables stay in registers.
+        let (mut cells, delimiter) = (std::mem::take(&mut self.cells), self.delimiter);
         let mut start = 0;
         // Each mask continues the one before it by a bit. The start of the line counts as a delimiter.
         let mut after_edge = 1;
         let mut after_space = 0;
         for (index, block) in blocks.iter().enumerate() {
             let block = Block::of(block);
-            let mut delimiters = block.equal_to(self.delimiter);
+            let mut delimiters = block.equal_to(delimiter);
             let edges = delimiters | block.equal_to(b'\n');
             let spaces = block.equal_to(b' ');
             after_edge |= edges << 1;
             after_space |= spaces << 1;
             let unusual = block.equal_to(b'"') | spaces & after_edge | edges & after_space;
-            if unusual != 0 || self.cells.len() + BLOCK_BYTES >= MAX_MEMBERS {
-                self.cells.clear();
+            if unusual != 0 || cells.len() + BLOCK_BYTES >= MAX_MEMBERS {
+                cells.clear();
+                self.cells = cells;
                 self.text.truncate(self.row_bytes);
                 return false;
             }
@@ -121,12 +124,13 @@ impl Cells {
             after_space >>= BLOCK_BYTES;
             while delimiters != 0 {
                 let end = index * BLOCK_BYTES + delimiters.trailing_zeros() as usize;
-                self.cells.push(start..end);
+                cells.push(start..end);
                 start = end + 1;
                 delimiters &= delimiters - 1;
             }
         }
-        self.cells.push(start..self.row_bytes);
+        cells.push(start..self.row_bytes);
+        self.cells = cells;
         true
     }
 

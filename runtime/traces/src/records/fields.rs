@@ -44,15 +44,59 @@ pub(crate) struct Value<'r, 't> {
 }
 
 impl<'t> Value<'_, 't> {
-    /// The text of a cell, a number or a string, unless that takes more work. It is the same as [`Raw::text`].
     #[inline]
-    pub(crate) fn verbatim(&self) -> Option<&'t str> {
+    pub(crate) fn verbatim(&self) -> Option<Verbatim<'t>> {
         match self.raw {
-            Raw::Cell { text, .. } => Some(text),
-            Raw::Json(json) if self.is_plain_string => json.get(1..json.len() - 1),
-            Raw::Json(json) if matches!(json.as_bytes(), [b'-' | b'0'..=b'9', ..]) => Some(json),
-            Raw::Json(_) => None,
+            Raw::Cell {
+                text,
+                between_commas,
+            } => Some(Verbatim::of_cell(text, between_commas)),
+            Raw::Json(json) => Verbatim::of_json(json, self.is_plain_string),
         }
+    }
+}
+
+/// A cell, a number, or a string without escapes.
+#[derive(Clone, Copy)]
+pub(crate) struct Verbatim<'t> {
+    /// The same as [`Raw::text`].
+    pub(crate) text: &'t str,
+    /// These two are as for [`Raw`], if the value is not for an `int`.
+    pub(crate) is_text: bool,
+    pub(crate) trusts_point: bool,
+}
+
+impl<'t> Verbatim<'t> {
+    #[inline]
+    fn of_cell(text: &'t str, between_commas: bool) -> Verbatim<'t> {
+        Verbatim {
+            text,
+            is_text: true,
+            trusts_point: between_commas,
+        }
+    }
+
+    #[inline]
+    fn of_json(json: &'t str, is_plain_string: bool) -> Option<Verbatim<'t>> {
+        let text = match json.as_bytes() {
+            _ if is_plain_string => json.get(1..json.len() - 1)?,
+            [b'-' | b'0'..=b'9', ..] => json,
+            _ => return None,
+        };
+        Some(Verbatim {
+            text,
+            is_text: is_plain_string,
+            trusts_point: true,
+        })
+    }
+}
+
+impl<'t> Row<'t> {
+    /// `None` if the row lacks the cell.
+    #[inline]
+    pub(crate) fn verbatim(&self, index: usize) -> Option<Verbatim<'t>> {
+        let text = self.text.get(self.cells.get(index)?.clone())?;
+        Some(Verbatim::of_cell(text, self.between_commas))
     }
 }
 
@@ -165,6 +209,29 @@ impl<'r, 't> Parts<'r, 't> {
         })
     }
 
+    #[inline]
+    pub(crate) fn verbatim(self, index: usize) -> Option<Verbatim<'t>> {
+        let node = self.nodes.get(index)?;
+        Verbatim::of_json(self.text.get(node.value.clone())?, node.is_plain_string)
+    }
+
+    /// Whether a member has this key, as it is written. `start` is the key's [`first_word`].
+    #[inline]
+    pub(crate) fn has_key(self, index: usize, key: &[u8], start: u64) -> bool {
+        let written = self.nodes[index].key.clone();
+        let bytes = self.text.as_bytes();
+        match (
+            key.len(),
+            bytes.get(written.start..).and_then(<[u8]>::first_chunk),
+        ) {
+            (length @ 1..=8, Some(word)) => {
+                written.len() == length
+                    && (u64::from_le_bytes(*word) ^ start) << (64 - 8 * length) == 0
+            }
+            _ => bytes.get(written) == Some(key),
+        }
+    }
+
     /// With its escapes.
     #[inline]
     pub(crate) fn written_key(self, index: usize) -> &'t [u8] {
@@ -183,4 +250,12 @@ impl<'r, 't> Parts<'r, 't> {
             },
         }
     }
+}
+
+/// Up to eight bytes of a key. Most keys have no more, and so are compared without a call.
+pub(crate) fn first_word(key: &[u8]) -> u64 {
+    let start = key.iter().take(8);
+    start
+        .rev()
+        .fold(0, |word, byte| word << 8 | u64::from(*byte))
 }

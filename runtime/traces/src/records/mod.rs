@@ -19,6 +19,7 @@ pub(crate) mod objects;
 mod quotes;
 pub(crate) mod scan;
 pub(crate) mod table;
+pub(crate) mod tokens;
 mod totals;
 mod width;
 
@@ -146,6 +147,7 @@ impl Records {
     }
 
     /// Like [`Records::read`], without a list of the members.
+    #[inline]
     pub(crate) fn scan<T>(
         &mut self,
         take: impl FnMut(&Scanned) -> T,

@@ -179,12 +179,10 @@ impl Scanner<'_> {
     /// Also tells whether the string is free of escapes.
     #[inline(always)]
     fn string(&self, start: usize) -> Option<(usize, bool)> {
-        const LAST_CONTROL: u8 = 0x1f;
         let mut at = start + 1;
         let mut is_plain = true;
         loop {
-            let block = Block::of(self.bytes.get(at..)?);
-            let stops = block.equal_to(b'"') | block.equal_to(b'\\') | block.at_most(LAST_CONTROL);
+            let stops = Block::of(self.bytes.get(at..)?).string_stops();
             if stops == 0 {
                 at += BLOCK_BYTES;
                 continue;
@@ -203,7 +201,7 @@ impl Scanner<'_> {
         (self.bytes[start..].first_chunk() == Some(word)).then_some(start + LENGTH)
     }
 
-    #[inline]
+    #[inline(always)]
     fn number(&self, start: usize) -> Option<usize> {
         let mut at = start + usize::from(self.bytes[start] == b'-');
         at = match self.bytes.get(at)? {

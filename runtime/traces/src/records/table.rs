@@ -18,6 +18,7 @@ use crate::spelling::cited;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
 use std::borrow::Cow;
+use std::collections::HashSet;
 use std::io::BufRead;
 
 /// The start of the name of a column that has none.
@@ -37,6 +38,8 @@ pub(super) struct Table {
     pub(super) header: Option<String>,
     /// The index of the longest name. Few values are as long, so it quickly tells a row from a repeated header.
     longest_name: Option<usize>,
+    /// No shorter row can hold all the names.
+    least_header_bytes: usize,
     width: Width,
     quotes: Quotes,
     footer: Option<Footer>,
@@ -105,6 +108,7 @@ impl Table {
             names: Vec::new(),
             header: None,
             longest_name: None,
+            least_header_bytes: 0,
             width: Width::new(options.table.has_short_rows),
             quotes: Quotes::default(),
             footer: None,
@@ -135,6 +139,13 @@ impl Table {
                 .filter(|(_, name)| !name.starts_with(NUMBERED))
                 .max_by_key(|(_, name)| name.len())
                 .map(|(index, _)| index);
+            let names = table
+                .names
+                .iter()
+                .filter(|name| !name.starts_with(NUMBERED));
+            let distinct =
+                HashSet::<String>::from_iter(names.map(|name| name.to_ascii_lowercase()));
+            table.least_header_bytes = distinct.iter().map(String::len).sum();
             table.header = Some(table.cells.row().to_owned());
             table.cells.trimmed = 0;
             if checks == Checks::Unseen
@@ -150,6 +161,7 @@ impl Table {
         Ok(table)
     }
 
+    #[inline]
     pub(super) fn read<T>(
         &mut self,
         input: &mut impl BufRead,
@@ -358,6 +370,7 @@ impl Table {
     fn has_only_names(&self) -> bool {
         let is_in_row = |index: usize| self.cells.contains(&self.names[index]);
         self.width.named > 1
+            && self.cells.row().len() >= self.least_header_bytes
             && (self.header.as_deref() == Some(self.cells.row())
                 || self.longest_name.is_some_and(is_in_row) && self.has_all_names())
     }

@@ -6,6 +6,7 @@ pub(crate) mod dates;
 pub mod formats;
 pub mod names;
 pub mod numbers;
+pub(crate) mod short;
 pub mod times;
 mod zone_data;
 pub mod zones;

@@ -3,7 +3,7 @@
 //! A number stays a string of digits until its type is known, so an amount never passes through a float.
 
 use super::{Spelling, Unreadable};
-use crate::numbers::{self, confirm, push_int};
+use crate::numbers::{self, Sink, confirm};
 use smallvec::SmallVec;
 
 /// The digits that a `Decimal` has on each side of its point.
@@ -279,22 +279,40 @@ fn is_grouped(whole: &str, separator: char) -> bool {
     !whole.starts_with('0') && (has_groups_of(3) || separator == ',' && has_groups_of(2))
 }
 
-/// Appends a `Decimal` as `19.99`. Returns `None`, and appends nothing, if the fields do not form a valid one.
-pub(crate) fn write_decimal(whole: i64, fraction: i64, out: &mut String) -> Option<()> {
-    let [size, places] = [whole, fraction].map(i64::unsigned_abs);
-    if size.max(places) >= DECIMAL_ONE || whole.signum() * fraction.signum() < 0 {
+/// Appends a `Decimal` as `19.99`, with at least `places` digits after the point. Returns `None`, and appends nothing, if the fields do
+/// not form a valid one.
+pub(crate) fn write_decimal(
+    whole: i64,
+    fraction: i64,
+    places: u32,
+    out: &mut impl Sink,
+) -> Option<()> {
+    let [size, units] = [whole, fraction].map(i64::unsigned_abs);
+    if size.max(units) >= DECIMAL_ONE || whole.signum() * fraction.signum() < 0 {
         return None;
     }
     if whole < 0 || fraction < 0 {
-        out.push('-');
+        out.put("-");
     }
-    push_int(size.cast_signed(), out);
-    if places > 0 {
-        // The leading 1 keeps the zeros after it, and then becomes the point.
-        let point = out.len();
-        push_int((DECIMAL_ONE + places).cast_signed(), out);
-        out.replace_range(point..=point, ".");
-        out.truncate(out.trim_end_matches('0').len());
+    numbers::put_int(size.cast_signed(), out);
+    // The leading 1 keeps the zeros after it.
+    let mut digits = DECIMAL_ONE + units;
+    let mut spare = DECIMAL_PLACES.saturating_sub(places);
+    let mut drop_zeros = |count: u32, scale: u64| {
+        if count <= spare && digits.is_multiple_of(scale) {
+            digits /= scale;
+            spare -= count;
+        }
+    };
+    // With constants, these need no division.
+    drop_zeros(16, const { 10_u64.pow(16) });
+    drop_zeros(8, const { 10_u64.pow(8) });
+    drop_zeros(4, 10_000);
+    drop_zeros(2, 100);
+    drop_zeros(1, 10);
+    if digits > 1 {
+        out.put(".");
+        out.put(&numbers::int_text(digits.cast_signed(), &mut itoa::Buffer::new())[1..]);
     }
     Some(())
 }
@@ -307,7 +325,7 @@ mod tests {
         let [whole, fraction] =
             Number::parse(text, &Spelling::default(), trusts_point)?.decimal()?;
         let mut written = String::new();
-        write_decimal(whole, fraction, &mut written);
+        write_decimal(whole, fraction, 0, &mut written);
         Ok(written)
     }
 

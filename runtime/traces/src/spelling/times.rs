@@ -407,7 +407,7 @@ fn write_time(micros: i64, out: &mut String) -> Option<()> {
 }
 
 fn write_seconds(micros: i64, out: &mut String) {
-    write_decimal(micros / SECOND, micros % SECOND * SECOND * SECOND, out);
+    write_decimal(micros / SECOND, micros % SECOND * SECOND * SECOND, 0, out);
     out.push('s');
 }
 

@@ -1,0 +1,44 @@
+//! Searches a short text eight bytes at a time. It uses no table, which both sides of a run would share.
+
+/// Each search gives 0 unless a byte fits.
+#[derive(Clone, Copy)]
+pub(crate) struct Word(u64);
+
+const fn all(byte: u8) -> u64 {
+    u64::from_le_bytes([byte; 8])
+}
+
+impl Word {
+    /// The limit must be ASCII.
+    #[inline]
+    pub(crate) fn below(self, limit: u8) -> u64 {
+        self.0.wrapping_sub(all(limit)) & !self.0 & all(0x80)
+    }
+
+    #[inline]
+    pub(crate) fn equal_to(self, byte: u8) -> u64 {
+        Word(self.0 ^ all(byte)).below(1)
+    }
+
+    #[inline]
+    pub(crate) fn beyond_ascii(self) -> u64 {
+        self.0 & all(0x80)
+    }
+}
+
+/// Whether a search finds a byte of the text. The words may overlap.
+#[inline]
+pub(crate) fn any_word(text: &[u8], search: impl Fn(Word) -> u64) -> bool {
+    let finds = |bytes: [u8; 8]| search(Word(u64::from_le_bytes(bytes))) != 0;
+    if let Some(last) = text.last_chunk() {
+        let (others, _) = text[..text.len() - 1].as_chunks();
+        return others.iter().any(|word| finds(*word)) || finds(*last);
+    }
+    let halves = match (text.first_chunk(), text.last_chunk(), text) {
+        (Some(first), Some(last), _) => [*first, *last],
+        (.., [first, ..]) => [[*first, text[text.len() / 2], text[text.len() - 1], *first]; 2],
+        _ => return false,
+    };
+    let [low, high] = halves.map(|half| u64::from(u32::from_le_bytes(half)));
+    search(Word(high << 32 | low)) != 0
+}
