@@ -9,7 +9,7 @@ use super::call::Given;
 use super::checker::Checker;
 use super::observed::DEBUG;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::resolve::{OWN_FUNCTIONS, PRELUDE};
+use crate::resolve::{DECIMAL, OWN_FUNCTIONS, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -246,10 +246,19 @@ impl Checker<'_> {
         let known = functions().filter(|row| row.module == self.functions.module);
         let known = known.map(|row| row.declared.name.text.as_str());
         let hint = match elsewhere {
+            // These are methods, and `std.decimal` has them only for its own type or with more arguments.
+            Some(row)
+                if row.module == DECIMAL && ["abs", "round"].contains(&name.text.as_str()) =>
+            {
+                None
+            }
             Some(row) if row.module != PRELUDE => {
                 Some(self.how_to_write(row.module, &name.text, name.span))
             }
-            _ => self.names.near(name, own.chain(known)),
+            _ => self
+                .names
+                .near(name, own.chain(known))
+                .or_else(|| self.how_to_call_on_date(&name.text)),
         };
         let message = format!("there is no function `{}`", name.text);
         self.report(Diagnostic::new(&codes::UNKNOWN_FUNCTION, name.span, message).advise(hint));

@@ -9,7 +9,7 @@ use super::place::Change;
 use super::scope::Region;
 use super::sketch::Sketch;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::resolve::PRELUDE;
+use crate::resolve::{DECIMAL, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -60,7 +60,13 @@ impl<'a> Checker<'a> {
         };
         self.note_function(name, index);
         let given = arguments.iter().map(Given::Written).collect();
-        Some(self.called(index, name, given, hint, value.span))
+        let called = self.called(index, name, given, hint, value.span);
+        if let Some(called) = &called
+            && self.names.function(DECIMAL, "of") == Some(index)
+        {
+            self.note_units(&called.arguments);
+        }
+        Some(called)
     }
 
     /// The function `module.name`, if the base is the name of a module.

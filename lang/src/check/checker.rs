@@ -80,6 +80,17 @@ impl<'a> Checker<'a> {
         self.names.report(finding);
     }
 
+    /// Reports a warning about constants that make no sense, except in a test, which may try them on purpose.
+    pub(super) fn warn_outside_tests(&mut self, warning: Diagnostic) {
+        if self.scope.region != Region::Observer && !self.is_in_library() {
+            self.report(warning);
+        }
+    }
+
+    pub(super) fn is_in_library(&self) -> bool {
+        self.names.module(&self.functions.module).is_library
+    }
+
     pub(super) fn types(&self) -> &TypeTable {
         &self.names.types
     }

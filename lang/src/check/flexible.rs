@@ -62,6 +62,25 @@ impl<'a> Checker<'a> {
         self.is_flexible(expr) && matches!(self.sketch(expr), Sketch::Number | Sketch::Fraction)
     }
 
+    /// Whether an `int` is certain to stay one where a `float` is expected. `sum(1 for x in xs)` does not, so its sum with `0.5` can be a `float`.
+    pub(super) fn ignores_context(&self, expr: &ast::Expr) -> bool {
+        match &expr.kind {
+            _ if self.is_flexible(expr) => false,
+            ExprKind::Name(_) | ExprKind::Field(..) => true,
+            ExprKind::Index(base, _) | ExprKind::Method(base, ..) => !self.is_flexible(base),
+            ExprKind::Call(_, values) => {
+                values.is_empty() || values.iter().any(|it| !self.is_flexible(it))
+            }
+            ExprKind::Unary(_, value) | ExprKind::Quantifier(_, value, _) => {
+                self.ignores_context(value)
+            }
+            ExprKind::Binary(_, left, right) => {
+                self.ignores_context(right) || self.ignores_context(left)
+            }
+            _ => false,
+        }
+    }
+
     fn has_flexible_branch(&self, value: &ast::If) -> bool {
         let mut blocks = value.arms.iter().map(|arm| &arm.1).chain(&value.otherwise);
         blocks.any(|block| self.ends_flexibly(block))
@@ -439,6 +458,10 @@ impl<'a> Checker<'a> {
             return hint
                 .filter(|ty| self.is_number(*ty))
                 .or_else(|| self.type_with(base, bounds));
+        }
+        // Only a `Decimal` is rounded to places.
+        if method == "round" && !arguments.is_empty() && self.is_open_number(base) {
+            return self.names.decimal;
         }
         let form = self.sketch(base).form()?.clone();
         let result = Sketch::from(hint);

@@ -171,12 +171,7 @@ impl Checker<'_> {
                     .and_then(|values| self.iterable(values));
                 values.map(|values| Source::Values(values.into()))
             }
-            ast::Source::Range(from, to) => {
-                let int = self.names.basic.int;
-                let (from, to) = (self.expr_of(from, int), self.expr_of(to, int));
-                from.zip(to)
-                    .map(|(from, to)| Source::Range(from.into(), to.into()))
-            }
+            ast::Source::Range(from, to) => self.counted_range(from, to),
         };
         let known = source
             .as_ref()

@@ -88,7 +88,9 @@ impl<'a> Checker<'a> {
         let (before, mut fields) = self.fields(&literal.fields, record)?;
         self.all_given(&literal.name, record, &mut fields)?;
         let fields: Option<Vec<Expr>> = fields.into_iter().collect();
-        let value = Expr::new(ExprKind::Record(fields?), record, literal.span);
+        let fields = fields?;
+        self.warn_of_impossible_date(record, &fields, literal.span);
+        let value = Expr::new(ExprKind::Record(fields), record, literal.span);
         Some(value.after(before, literal.span))
     }
 
@@ -178,7 +180,8 @@ impl<'a> Checker<'a> {
             let (given, values) = checker.fields(fields, record)?;
             let kept = checker.parts_of(&part, record, span);
             let values = values.into_iter().zip(kept);
-            let values = values.filter_map(|(value, kept)| value.or(kept)).collect();
+            let values: Vec<Expr> = values.filter_map(|(value, kept)| value.or(kept)).collect();
+            checker.warn_of_impossible_date(record, &values, span);
             let mut before: Vec<Statement> = lets(bound.into_iter().collect()).collect();
             before.extend(given);
             let value = Expr::new(ExprKind::Record(values), record, span);

@@ -8,6 +8,7 @@ use super::checker::Checker;
 use super::entry::after;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
+use super::quotient::Target;
 use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -85,6 +86,9 @@ impl Checker<'_> {
             return self.type_call(of, base.span, name, arguments, span);
         }
         let is_call = matches!(base.kind, ast::ExprKind::Method(..));
+        if name.text == "floor" {
+            self.functions.quotients.floored = Some(base.span);
+        }
         let base_hint = self.receiver_type(base, &name.text, arguments, hint);
         let base = self.expr(base, base_hint)?;
         if let Some(Method::Range(bounds)) = self.receiver(base.ty).method(&name.text) {
@@ -113,6 +117,9 @@ impl Checker<'_> {
         let method = match receiver.method(&name.text) {
             None => return self.unknown_method(base.ty, name),
             Some(Method::Call(native)) => {
+                if native == Native::IntToFloat {
+                    self.note_converting_call(&base, Target::Float, span);
+                }
                 return self.native_method(native, base, name, arguments, span);
             }
             Some(Method::Generic(function)) => {
@@ -477,7 +484,11 @@ impl Checker<'_> {
             )
             .into()
         });
-        let hint = call.or_else(|| self.names.near(name, known));
+        let hint = match call {
+            None if self.is_date(ty) => self.how_to_call_on_date(&name.text),
+            call => call,
+        };
+        let hint = hint.or_else(|| self.names.near(name, known));
         let message = phrases::unknown_member(&self.type_name(ty), "method", &name.text);
         self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).advise(hint))
     }
@@ -519,7 +530,7 @@ fn foreign_signature(receiver: Receiver, name: &ast::Name, count: usize) -> Opti
         (Receiver::Decimal, "round", 0) => (1, "for a whole number, use `.round(0)`".into()),
         (Receiver::Float, "round", 1) => (
             0,
-            "for two places, write `(x * 100).round() / 100`, or `\"{x:.2}\"` in a text".into(),
+            "for money, use a `Decimal`, which has `round(2)`; for two places of a `float`, write `(x * 100).round() / 100`, or `\"{x:.2}\"` in a text".into(),
         ),
         _ => return None,
     })

@@ -70,12 +70,89 @@ impl Checker<'_> {
         }
         if self.is_decimal(expected)
             && value.ty == self.names.basic.float
-            && let Some(declaration) = self.constant_with_type(span, expected)
+            && let Some(hint) = self.how_to_stay_exact(expected, value)
         {
-            let hint = format!("declare it as `{declaration}`");
             return self.reject(self.mismatch(expected, value.ty, span).hint(hint));
         }
+        if expected != value.ty
+            && let Some(hint) = self.how_to_write_date(expected, span)
+        {
+            return self.reject(self.mismatch(expected, value.ty, span).advise(hint));
+        }
         self.same_type(expected, value.ty, span)
+    }
+
+    /// Reports operands whose types do not go together, where `hint` is the type of the result. Of two numbers, it blames the one that can be
+    /// converted without loss.
+    pub(super) fn unlike_operands<T>(
+        &mut self,
+        left: &Expr,
+        right: &Expr,
+        hint: Option<TypeId>,
+    ) -> Option<T> {
+        let basic = self.names.basic;
+        let is_left_wrong = self.has_fractions(right.ty)
+            && [basic.int, basic.float].contains(&left.ty)
+            || self.is_date(right.ty) && self.how_to_write_date(right.ty, left.span).is_some();
+        let (wrong, other) = if is_left_wrong {
+            (left, right)
+        } else {
+            (right, left)
+        };
+        let has_duration = [left.ty, right.ty].contains(&basic.duration);
+        if has_duration && (self.is_decimal(left.ty) || self.is_decimal(right.ty)) {
+            let hint = "divide the duration by a unit first, as in `rate * ((paid - due) / 1d)` for days, or `rate * (worked / 1s) / 3600` for hours";
+            return self.reject(self.mismatch(other.ty, wrong.ty, wrong.span).hint(hint));
+        }
+        if other.ty == basic.duration && wrong.ty == basic.float {
+            let hint = "a duration can be multiplied and divided by an `int`, as in `d * 3 / 2`";
+            return self.reject(self.mismatch(basic.int, wrong.ty, wrong.span).hint(hint));
+        }
+        if (wrong.ty, other.ty) == (basic.int, basic.float) && hint != Some(basic.float) {
+            self.refuse_inexact(wrong, other, hint)?;
+        }
+        self.has_type(other.ty, wrong, wrong.span).and(None)
+    }
+
+    /// Reports an `int` beside a `float` that may be meant as a `Decimal`.
+    fn refuse_inexact(
+        &mut self,
+        whole: &Expr,
+        fraction: &Expr,
+        hint: Option<TypeId>,
+    ) -> Option<()> {
+        let is_literal = is_number_literal(self.source.slice(fraction.span));
+        let is_declared = self.literal_declaration(fraction, fraction.ty).is_some();
+        match self.names.decimal {
+            Some(decimal) if is_literal => self.has_type(decimal, whole, whole.span),
+            Some(decimal) if hint == Some(decimal) || is_declared => {
+                self.has_type(decimal, fraction, fraction.span)
+            }
+            None if is_literal && self.how_to_keep_fraction(fraction.ty, whole).is_none() => {
+                let hint = "for exact numbers such as money, add `use std.decimal`; otherwise convert it with `.to_float()`";
+                self.reject(self.mismatch(fraction.ty, whole.ty, whole.span).hint(hint))
+            }
+            _ => Some(()),
+        }
+    }
+
+    /// The hint for a `float` that could have been a `Decimal` from the start.
+    fn how_to_stay_exact(&self, decimal: TypeId, value: &Expr) -> Option<String> {
+        if self.source.slice(value.span).contains(".to_float()") {
+            return Some("to stay exact, leave out `.to_float()`, or write `.to_decimal()` for an `int`; if you need a `float`, round the result with `.to_decimal(places)`".to_owned());
+        }
+        Some(format!(
+            "declare it as `{}`",
+            self.literal_declaration(value, decimal)?
+        ))
+    }
+
+    /// If a value is a variable or constant that starts as a literal: its declaration with the type `ty`.
+    fn literal_declaration(&self, value: &Expr, ty: TypeId) -> Option<String> {
+        match value.kind {
+            ExprKind::Local(local) => self.declaration_with_type(local, ty),
+            _ => self.constant_with_type(value.span, ty),
+        }
     }
 
     /// If the code at `span` names a constant such as `const fee = 1.50`: its declaration with the type `ty`.
@@ -136,7 +213,9 @@ impl Checker<'_> {
         let rest = self.source.text.get(local.span.end as usize..)?;
         let rest = rest.split(['\n', ';']).next()?.split("//").next()?;
         let literal = rest.trim().strip_prefix('=')?.trim();
-        literal.replace('_', "").parse::<i64>().ok()?;
+        if !is_number_literal(literal) {
+            return None;
+        }
         let keyword = if local.changeable { "var" } else { "let" };
         Some(format!(
             "{keyword} {}: {} = {literal}",
@@ -185,7 +264,7 @@ impl Checker<'_> {
             }
             (_, Some(Type::Duration | Type::Int)) if self.is_date(expected) => MOVE_A_DATE,
             (Some(Type::Duration), _) if self.is_date(found) => {
-                "convert the date to a time with `date.midnight(d)`, or the time to a date with `date.of(time)`"
+                "for the time at which a date begins, write `date.midnight(d)`; for the date of a time, write `date.of(time)`"
             }
             (Some(Type::Int), _) if self.has_fractions(found) => {
                 "convert it with `.to_int()`, which drops the fraction"
@@ -212,6 +291,11 @@ impl Checker<'_> {
         };
         Some(hint.to_string())
     }
+}
+
+fn is_number_literal(code: &str) -> bool {
+    code.ends_with(|last: char| last.is_ascii_digit())
+        && code.replace('_', "").parse::<f64>().is_ok()
 }
 
 /// The type of the dividend, if a calculation has a division.

@@ -8,6 +8,8 @@ use pasc_vm::types::TypeId;
 
 use super::call::Given;
 use super::checker::Checker;
+use super::quotient::Target;
+use super::sketch::Sketch;
 use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::DECIMAL;
 use crate::source::Span;
@@ -91,12 +93,42 @@ impl Checker<'_> {
         if self.is_decimal(value.ty) {
             return Some(value);
         }
-        self.note_conversion(&value);
+        self.note_conversion(&value, Target::Decimal);
         let span = value.span;
         match constant::constant_int(&value).and_then(|whole| Decimal::from_fields(whole, 0)) {
             Some(number) => self.decimal_expr(number, span),
             None => self.decimal_call("_of_int", vec![value], span),
         }
+    }
+
+    /// Makes a literal such as `0.19` a `Decimal` if the other operand is an `int`, and returns whether it did. A `float` would be an error there.
+    pub(super) fn make_exact(
+        &mut self,
+        written: [&ast::Expr; 2],
+        [left, right]: [&mut Expr; 2],
+        hint: Option<TypeId>,
+    ) -> Option<bool> {
+        let basic = self.names.basic;
+        let (fraction, literal) = match written {
+            [_, literal] if left.ty == basic.int && self.has_fractions(right.ty) => {
+                (right, literal)
+            }
+            [literal, _] if right.ty == basic.int && self.has_fractions(left.ty) => (left, literal),
+            _ => return Some(false),
+        };
+        let Some(decimal) = self.names.decimal else {
+            return Some(false);
+        };
+        if hint == Some(basic.float)
+            || !self.is_flexible(literal)
+            || self.sketch(literal) != Sketch::Fraction
+        {
+            return Some(false);
+        }
+        if fraction.ty != decimal {
+            *fraction = self.expr_of(literal, decimal)?;
+        }
+        Some(true)
     }
 
     /// An arithmetic operator. One of the operands may be an `int`.
@@ -176,7 +208,7 @@ impl Checker<'_> {
             self.wrong_count(name, expected, arguments.len(), None);
             return None;
         }
-        self.note_conversion(&base);
+        self.note_converting_call(&base, Target::Decimal, span);
         let given = [Given::Value(base)]
             .into_iter()
             .chain(arguments.iter().map(Given::Written));

@@ -6,7 +6,6 @@ use pasc_vm::types::{Type, TypeId};
 use super::call::Given;
 use super::checker::Checker;
 use super::dates::MOVE_A_DATE;
-use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
@@ -95,6 +94,10 @@ impl Checker<'_> {
             | Op::Greater
             | Op::GreaterEqual => {
                 let (left, right) = self.operands(left, right, None)?;
+                self.refuse_time_and_date(&left, &right)?;
+                if left.ty != right.ty {
+                    return self.unlike_operands(&left, &right, None);
+                }
                 self.comparison(operator, left, right, span)?
             }
             Op::Add | Op::Sub | Op::Mul | Op::Div | Op::Rem => {
@@ -149,64 +152,6 @@ impl Checker<'_> {
         }
     }
 
-    /// `value in from..to`. Each of the three is computed once, in this order.
-    fn in_range(
-        &mut self,
-        operands: [&ast::Expr; 3],
-        is_inclusive: bool,
-        span: Span,
-    ) -> Option<Expr> {
-        let [mut value, mut from, mut to] = self.range_operands(operands)?;
-        if !self.has_ranges(value.ty) {
-            let hint =
-                "a range holds numbers, durations, dates or text; compare other values with `<=`";
-            self.bad_operand(BinaryOperator::In, value.ty, span, hint);
-            return None;
-        }
-        // A constant has no effects, and no variables either.
-        let before = if self.scope.region == Region::Constant {
-            Vec::new()
-        } else {
-            self.computed_first("value", vec![&mut value, &mut from, &mut to])?
-        };
-        let upper = if is_inclusive {
-            Comparison::LessEqual
-        } else {
-            Comparison::Less
-        };
-        let bool = self.names.basic.bool;
-        let compare = |comparison, bound: Expr| {
-            let kind = ExprKind::Compare(comparison, value.clone().into(), bound.into());
-            Expr::new(kind, bool, span).into()
-        };
-        let kind = ExprKind::And(compare(Comparison::GreaterEqual, from), compare(upper, to));
-        Some(Expr::new(kind, bool, span).after(before, span))
-    }
-
-    /// A value and the bounds of a range, which all have one type.
-    pub(super) fn range_operands(&mut self, operands: [&ast::Expr; 3]) -> Option<[Expr; 3]> {
-        let [value, from, to] = operands;
-        let hint = if self.is_flexible(value) {
-            let common = self.common_sketch(operands);
-            self.default_type(&common)
-        } else {
-            None
-        };
-        let Some(value) = self.expr(value, hint) else {
-            self.find_errors([from, to]);
-            return None;
-        };
-        let from = self.expr_of(from, value.ty);
-        let to = self.expr_of(to, value.ty);
-        Some([value, from?, to?])
-    }
-
-    /// Whether values of this type can be the bounds of a range, after `in` or in a pattern.
-    pub(super) fn has_ranges(&self, ty: TypeId) -> bool {
-        let basic = self.names.basic;
-        self.is_number(ty) || self.is_date(ty) || [basic.duration, basic.text].contains(&ty)
-    }
-
     /// `+` and its like.
     fn calculation(
         &mut self,
@@ -219,8 +164,10 @@ impl Checker<'_> {
         use BinaryOperator as Op;
         let basic = self.names.basic;
         let scales = matches!(operator, Op::Mul | Op::Div);
+        let written = [left, right];
         let (left, right, ty) = if scales {
-            let (left, right) = self.factors(left, right, hint)?;
+            let (mut left, mut right) = self.factors(left, right, hint)?;
+            self.make_exact(written, [&mut left, &mut right], hint)?;
             let ty = match (operator, left.ty, right.ty) {
                 (Op::Mul, a, b) if (a, b) == (basic.int, basic.duration) => b,
                 (_, a, b) if (a, b) == (basic.duration, basic.int) => a,
@@ -233,9 +180,9 @@ impl Checker<'_> {
                 }
                 (Op::Mul, a, b) if a == basic.int || b == basic.int => {
                     self.refuse_repetition(if a == basic.int { b } else { a }, span)?;
-                    return self.unlike_operands(&left, &right);
+                    return self.unlike_operands(&left, &right, hint);
                 }
-                _ => return self.unlike_operands(&left, &right),
+                _ => return self.unlike_operands(&left, &right, hint),
             };
             (left, right, ty)
         } else {
@@ -244,7 +191,16 @@ impl Checker<'_> {
             } else {
                 hint
             };
-            let (left, right) = self.operands(left, right, hint)?;
+            let (mut left, mut right) = self.operands(left, right, hint)?;
+            let is_exact = left.ty != right.ty
+                && written.iter().any(|operand| self.ignores_context(operand))
+                && self.make_exact(written, [&mut left, &mut right], hint)?;
+            if is_exact {
+                return self.decimal_operation(operator, left, right, span);
+            }
+            if left.ty != right.ty {
+                return self.unlike_operands(&left, &right, hint);
+            }
             let ty = left.ty;
             if operator == Op::Sub && self.is_date(ty) {
                 return self.date_difference(left, right, span);
@@ -259,6 +215,9 @@ impl Checker<'_> {
             Op::Div if ty != basic.float => Arithmetic::Div,
             _ => self.arithmetic(operator, ty, span)?,
         };
+        if operator == Arithmetic::Div && written.iter().all(|it| self.is_flexible(it)) {
+            self.warn_of_zero_quotient(&left, &right, span);
+        }
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
         Some(Expr::new(kind, ty, span))
     }
@@ -305,24 +264,7 @@ impl Checker<'_> {
         }
     }
 
-    /// Reports operands whose types do not go together. Of two numbers, it blames the one that can be converted without loss.
-    fn unlike_operands<T>(&mut self, left: &Expr, right: &Expr) -> Option<T> {
-        let basic = self.names.basic;
-        let is_left_wrong =
-            self.has_fractions(right.ty) && [basic.int, basic.float].contains(&left.ty);
-        let (wrong, expected) = if is_left_wrong {
-            (left, right.ty)
-        } else {
-            (right, left.ty)
-        };
-        if expected == basic.duration && wrong.ty == basic.float {
-            let hint = "a duration can be multiplied and divided by an `int`, as in `d * 3 / 2`";
-            return self.reject(self.mismatch(basic.int, wrong.ty, wrong.span).hint(hint));
-        }
-        self.has_type(expected, wrong, wrong.span).and(None)
-    }
-
-    /// Two operands of one type. A literal whose type depends on its context takes
+    /// Two operands that should have one type. A literal whose type depends on its context takes
     /// it from the other operand.
     fn operands(
         &mut self,
@@ -350,7 +292,7 @@ impl Checker<'_> {
         }
     }
 
-    /// Two operands that have the type of the left one.
+    /// Two operands that should have the type of the left one.
     fn operands_like_left(
         &mut self,
         left: &ast::Expr,
@@ -364,13 +306,8 @@ impl Checker<'_> {
         };
         let checked = self.expr(right, Some(left.ty))?;
         if checked.ty != left.ty {
-            return self.unlike_operands(
-                &left,
-                &Expr {
-                    span: right.span,
-                    ..checked
-                },
-            );
+            let span = right.span;
+            return Some((left, Expr { span, ..checked }));
         }
         Some((left, checked))
     }
@@ -461,7 +398,13 @@ impl Checker<'_> {
         found
     }
 
-    fn bad_operand(&mut self, operator: BinaryOperator, ty: TypeId, span: Span, hint: &str) {
+    pub(super) fn bad_operand(
+        &mut self,
+        operator: BinaryOperator,
+        ty: TypeId,
+        span: Span,
+        hint: &str,
+    ) {
         let message = format!(
             "`{}` is not defined for `{}`",
             operator.sign(),

@@ -4,7 +4,8 @@ use pasc_vm::types::TypeId;
 
 use super::alias::{Alias, Step};
 use super::checker::Checker;
-use super::scope::CallSite;
+use super::scope::{CallSite, Content};
+use super::sketch::Sketch;
 use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -69,9 +70,63 @@ impl Checker<'_> {
                     }
                 };
                 let code = &codes::NOT_A_PLACE;
-                self.reject(Diagnostic::new(code, expr.span, message).hint(hint))
+                let hint = self.use_entry(expr).unwrap_or_else(|| hint.into());
+                self.reject(Diagnostic::new(code, expr.span, message).advise(hint))
             }
         }
+    }
+
+    /// The hint for changing the result of a map's `get_or`.
+    fn use_entry(&mut self, expr: &ast::Expr) -> Option<Hint> {
+        let ast::ExprKind::Method(base, name, _) = &expr.kind else {
+            return None;
+        };
+        if name.text != "get_or" {
+            return None;
+        }
+        let Sketch::Known(ty) = self.sketch(base) else {
+            return None;
+        };
+        self.receiver(ty).method("contains_key")?;
+        let hint = "`get_or` returns a copy; to change the map, use `.entry(key, default)`";
+        Some(Hint::replacing(hint, name.span, "entry"))
+    }
+
+    /// Whether a value is a variable that may be changed, or a part of one.
+    pub(super) fn is_changeable(&self, value: &Expr) -> bool {
+        match &value.kind {
+            ExprKind::State(_) => true,
+            ExprKind::Local(local) => self.scope.locals[local.0].changeable,
+            ExprKind::Field(base, _) | ExprKind::Index(base, _) => self.is_changeable(base),
+            _ => false,
+        }
+    }
+
+    /// The hint for a parameter or variable that holds a copy of something that could be changed itself.
+    fn change_the_original(&self, declared: Span) -> Option<String> {
+        let local = self
+            .scope
+            .locals
+            .iter()
+            .find(|local| local.span == declared)?;
+        let name = &local.name;
+        if let Content::Part(original) = local.content {
+            let original = self.source.slice(original).replace(".get_or(", ".entry(");
+            return Some(format!(
+                "`{name}` is a copy, so change `{original}` itself; to change only the copy, declare it with `var` instead of `let`"
+            ));
+        }
+        let function = self.functions.instances[self.functions.current?.0].declared;
+        let mut parameters = self.names.functions[function].declared.parameters.iter();
+        let ty = self.source.slice(
+            parameters
+                .find(|parameter| parameter.name.span == declared)?
+                .ty
+                .span,
+        );
+        Some(format!(
+            "to change the caller's value, declare the parameter as `var {name}: {ty}`; a copy in a `var` leaves that value as it is"
+        ))
     }
 
     /// A place that got a further step, with the type and span that it has now.
@@ -145,6 +200,7 @@ impl Checker<'_> {
             && rest.starts_with(" in ");
         let is_element = is_last_name && !rest.contains("..");
         let hint = match line {
+            _ if let Some(hint) = self.change_the_original(declared) => hint.into(),
             "let" => {
                 let end = self.source.text[..declared.start as usize].trim_end().len();
                 let keyword = Span::new(end - line.len(), end);

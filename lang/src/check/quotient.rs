@@ -1,10 +1,11 @@
-//! Warns of a quotient of whole numbers or durations that becomes a `Decimal`, as in `percent / 100 * net`. It has lost its fraction by then.
+//! Warns of a quotient of whole numbers or durations that becomes a `Decimal` or a `float`, as in `percent / 100 * net`. It has lost its fraction by then.
 //!
 //! The search follows the `int` back through arithmetic, variables and constants. A declared type says that a whole number is meant.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::checker::Checker;
+use super::dates::DAY_US;
 use super::scope::Scope;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
@@ -23,6 +24,14 @@ pub(super) struct Quotient {
     is_of_durations: bool,
 }
 
+/// What an `int` turns into that could have held a fraction.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Target {
+    Decimal,
+    Float,
+    Places,
+}
+
 /// What an `int` is computed from.
 #[derive(Default, Debug)]
 pub(super) struct Sources {
@@ -32,25 +41,66 @@ pub(super) struct Sources {
 
 #[derive(Default, Debug)]
 pub(super) struct Quotients {
-    /// The `int` values of the current body that become a `Decimal`.
-    converted: Vec<(Span, Sources)>,
+    /// The `int` values of the current body that are converted.
+    converted: Vec<(Span, Target, Sources)>,
+    /// Its variables that hold a duration of whole days.
+    whole_days: BTreeSet<LocalId>,
+    /// The latest value on which `floor` is called.
+    pub(super) floored: Option<Span>,
     /// The constants that come from a quotient, by their index.
     constants: BTreeMap<usize, Vec<Quotient>>,
 }
 
 impl Checker<'_> {
-    /// Notes an `int` that becomes a `Decimal`.
-    pub(super) fn note_conversion(&mut self, value: &Expr) {
-        if value.ty == self.names.basic.int && !self.names.module(&self.functions.module).is_library
-        {
+    /// Notes an `int` that is converted.
+    pub(super) fn note_conversion(&mut self, value: &Expr, target: Target) {
+        if value.ty == self.names.basic.int && !self.is_in_library() {
             let sources = self.sources(value);
-            self.warn_of_quotients(&sources.quotients, value.span);
+            self.warn_of_quotients(&sources.quotients, value.span, target);
             if !sources.locals.is_empty() {
                 self.functions
                     .quotients
                     .converted
-                    .push((value.span, sources));
+                    .push((value.span, target, sources));
             }
+        }
+    }
+
+    /// Notes the method call at `span`, which converts a value, unless `floor` then drops the fraction anyway.
+    pub(super) fn note_converting_call(&mut self, value: &Expr, target: Target, span: Span) {
+        if self.functions.quotients.floored != Some(span) {
+            self.note_conversion(value, target);
+        }
+    }
+
+    /// Notes the arguments of `decimal.of`. In `decimal.of(cents / 3, 2)`, the quotient has all the places that are asked for.
+    pub(super) fn note_units(&mut self, arguments: &[Argument]) {
+        if let [Argument::Value(units), Argument::Value(places)] = arguments
+            && (constant_int(places) == Some(0)
+                || matches!(units.kind, ExprKind::Arithmetic(Arithmetic::Mul, ..)))
+        {
+            self.note_conversion(units, Target::Decimal);
+        }
+    }
+
+    pub(super) fn note_whole_days(&mut self, local: LocalId, value: &Expr) {
+        if value.ty == self.names.basic.duration && self.is_multiple(value, DAY_US) {
+            self.functions.quotients.whole_days.insert(local);
+        }
+    }
+
+    /// Reports a quotient of literals such as `19 / 100`. Nobody writes 0 that way.
+    pub(super) fn warn_of_zero_quotient(&mut self, dividend: &Expr, divisor: &Expr, span: Span) {
+        if let (Some(dividend), Some(divisor)) = (constant_int(dividend), constant_int(divisor))
+            && dividend != 0
+            && dividend.checked_div(divisor) == Some(0)
+        {
+            let message = "this quotient loses its fraction, so it is 0";
+            let hint =
+                "declare the type as `Decimal` or `float`, as in `const rate: Decimal = 19 / 100`";
+            self.warn_outside_tests(
+                Diagnostic::new(&codes::LOST_FRACTION, span, message).hint(hint),
+            );
         }
     }
 
@@ -64,6 +114,7 @@ impl Checker<'_> {
     pub(super) fn warn_of_converted_variables(&mut self, body: &Block, scope: &Scope) {
         let converted = std::mem::take(&mut self.functions.quotients.converted);
         if converted.is_empty() {
+            self.functions.quotients.whole_days.clear();
             return;
         }
         let mut search = Assignments {
@@ -72,7 +123,8 @@ impl Checker<'_> {
         };
         walk::block(&mut search, body);
         let values = search.values;
-        for (span, Sources { mut locals, .. }) in converted {
+        self.functions.quotients.whole_days.clear();
+        for (span, target, Sources { mut locals, .. }) in converted {
             let mut seen = BTreeSet::new();
             while let Some(local) = locals.pop() {
                 let is_followed = |name: Span| !self.has_declared_type(name);
@@ -83,7 +135,7 @@ impl Checker<'_> {
                         .is_some_and(|it| is_followed(it.span))
                     && let Some(sources) = values.get(&local)
                 {
-                    self.warn_of_quotients(&sources.quotients, span);
+                    self.warn_of_quotients(&sources.quotients, span, target);
                     locals.extend(&sources.locals);
                 }
             }
@@ -95,7 +147,24 @@ impl Checker<'_> {
         rest.is_some_and(|rest| rest.trim_start().starts_with(':'))
     }
 
-    fn warn_of_quotients(&mut self, quotients: &[Quotient], converted: Span) {
+    fn warn_of_quotients(&mut self, quotients: &[Quotient], converted: Span, target: Target) {
+        let (change, of_ints, of_durations) = match target {
+            Target::Decimal => (
+                "becomes a `Decimal`",
+                "percent.to_decimal() / 100",
+                "(time / 1s).to_decimal() / 3600",
+            ),
+            Target::Float => (
+                "becomes a `float`",
+                "done.to_float() / total.to_float()",
+                "(time / 1s).to_float() / 3600",
+            ),
+            Target::Places => (
+                "is printed with places",
+                "done.to_decimal() / total",
+                "(time / 1s).to_decimal() / 3600",
+            ),
+        };
         for quotient in quotients {
             let span = quotient.span;
             let is_reported = |it: &Diagnostic| it.span == span && it.code == &codes::LOST_FRACTION;
@@ -103,16 +172,16 @@ impl Checker<'_> {
                 continue;
             }
             let exact = if quotient.is_of_durations {
-                "count seconds and divide the `Decimal`, as in `(time / 1s).to_decimal() / 3600` for hours"
+                format!("count seconds and convert them, as in `{of_durations}` for hours")
             } else {
-                "convert before you divide, as in `percent.to_decimal() / 100`"
+                format!("convert before you divide, as in `{of_ints}`")
             };
-            let message = "this quotient loses its fraction before it becomes a `Decimal`";
+            let message = format!("this quotient loses its fraction before it {change}");
             let mut warning = Diagnostic::new(&codes::LOST_FRACTION, span, message).hint(format!(
                 "{exact}; if you mean the whole number, declare its type: `let whole: int = …`"
             ));
             if span.start < converted.start || converted.end < span.end {
-                warning = warning.label(converted, "it becomes a `Decimal` here");
+                warning = warning.label(converted, format!("it {change} here"));
             }
             self.report(warning);
         }
@@ -138,6 +207,8 @@ impl Checker<'_> {
             ExprKind::Arithmetic(Arithmetic::Div, left, right) => {
                 out.quotients.extend(self.quotient(left, right, value.span));
             }
+            ExprKind::Arithmetic(Arithmetic::Add, left, right)
+                if rounds_up(left, right) || rounds_up(right, left) => {}
             // `n / 5 * 5` rounds on purpose.
             ExprKind::Arithmetic(Arithmetic::Mul, left, right)
                 if let ExprKind::Arithmetic(Arithmetic::Div, _, divisor) = &left.kind
@@ -153,37 +224,23 @@ impl Checker<'_> {
             ExprKind::Negate(operand) | ExprKind::Sum { body: operand, .. } => {
                 self.add_sources(operand, out)
             }
-            ExprKind::Block(block) => block.value.iter().for_each(|it| self.add_sources(it, out)),
-            ExprKind::If { arms, otherwise } => {
-                let blocks = arms.iter().map(|arm| &arm.block).chain([otherwise]);
-                for value in blocks.filter_map(|block| block.value.as_deref()) {
-                    self.add_sources(value, out);
+            _ => {
+                for choice in self.choices(value) {
+                    self.add_sources(choice, out);
                 }
             }
-            ExprKind::Call(function, arguments)
-                if let ("lesser" | "larger" | "clamped" | "int_abs", true) =
-                    self.function_name_of(*function) =>
-            {
-                for argument in arguments {
-                    if let Argument::Value(value) = argument {
-                        self.add_sources(value, out);
-                    }
-                }
-            }
-            _ => {}
         }
     }
 
     /// The division of an `int` or a duration, unless it is exact or rounds on purpose.
     fn quotient(&self, dividend: &Expr, divisor: &Expr, span: Span) -> Option<Quotient> {
         let is_of_durations = divisor.ty == self.names.basic.duration;
-        let is_harmless = match (constant_int(dividend), constant_int(divisor)) {
-            (Some(dividend), Some(divisor)) => {
-                dividend.checked_rem(divisor).is_none_or(|rest| rest == 0)
-            }
-            (None, Some(divisor)) if is_of_durations => (1..=SECOND_US).contains(&divisor),
-            (_, divisor) => divisor == Some(1),
-        };
+        let is_harmless = constant_int(divisor).is_some_and(|divisor| {
+            let counts_seconds = is_of_durations
+                && constant_int(dividend).is_none()
+                && (1..=SECOND_US).contains(&divisor);
+            divisor == 1 || counts_seconds || self.is_multiple(dividend, divisor)
+        });
         if is_harmless || rounds(dividend, divisor) {
             return None;
         }
@@ -192,6 +249,61 @@ impl Checker<'_> {
             is_of_durations,
         })
     }
+
+    /// Whether an `int` or a duration is certain to be a multiple of a constant.
+    fn is_multiple(&self, value: &Expr, unit: i64) -> bool {
+        let divides = |number: i64| number.checked_rem(unit).is_none_or(|rest| rest == 0);
+        let is_multiple = |value: &Expr| self.is_multiple(value, unit);
+        match &value.kind {
+            _ if let Some(number) = constant_int(value) => divides(number),
+            ExprKind::Local(local) => {
+                self.functions.quotients.whole_days.contains(local) && divides(DAY_US)
+            }
+            ExprKind::Negate(operand) | ExprKind::Sum { body: operand, .. } => is_multiple(operand),
+            ExprKind::Arithmetic(Arithmetic::Mul, left, right) => {
+                is_multiple(right) || is_multiple(left)
+            }
+            ExprKind::Arithmetic(Arithmetic::Add | Arithmetic::Sub, left, right) => {
+                is_multiple(right) && is_multiple(left)
+            }
+            _ if let Some("_difference" | "midnight") = self.date_call(value) => divides(DAY_US),
+            _ => {
+                let choices = self.choices(value);
+                !choices.is_empty() && choices.into_iter().all(is_multiple)
+            }
+        }
+    }
+
+    /// The values of which a block, an `if` or a call such as `max(a, b)` gives one.
+    fn choices<'e>(&self, value: &'e Expr) -> Vec<&'e Expr> {
+        match &value.kind {
+            ExprKind::Block(block) => block.value.as_deref().into_iter().collect(),
+            ExprKind::If { arms, otherwise } => {
+                let blocks = arms.iter().map(|arm| &arm.block).chain([otherwise]);
+                blocks.filter_map(|block| block.value.as_deref()).collect()
+            }
+            ExprKind::Call(function, arguments)
+                if let ("lesser" | "larger" | "clamped" | "int_abs", true) =
+                    self.function_name_of(*function) =>
+            {
+                let values = arguments.iter().filter_map(|argument| match argument {
+                    Argument::Value(value) => Some(value),
+                    Argument::Place(_) => None,
+                });
+                values.collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
+/// Whether a sum rounds up, as in `(n - 1) / 12 + 1`.
+fn rounds_up(quotient: &Expr, added: &Expr) -> bool {
+    let ExprKind::Arithmetic(Arithmetic::Div, dividend, _) = &quotient.kind else {
+        return false;
+    };
+    constant_int(added) == Some(1)
+        && matches!(&dividend.kind, ExprKind::Arithmetic(Arithmetic::Sub, _, less) if constant_int(less) == Some(1))
 }
 
 /// Whether a division rounds up or to the nearest number, as in `(n + 59) / 60`, `(n + 30) / 60` and `(n + size - 1) / size`.

@@ -98,6 +98,15 @@ pub(super) struct LocalName {
     pub(super) parts_only: bool,
     /// It is short for a part of another variable.
     pub(super) alias: Option<PartName>,
+    pub(super) content: Content,
+}
+
+/// What a variable that is declared with `let` holds, for warnings and hints.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Content {
+    /// A copy of the part of a changeable variable that is written at this span.
+    Part(Span),
+    Other,
 }
 
 impl LocalName {
@@ -217,6 +226,7 @@ impl Scope {
             used: false,
             parts_only: false,
             alias: None,
+            content: Content::Other,
         });
         self.visible.push(id);
         Some(id)

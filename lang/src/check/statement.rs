@@ -6,13 +6,12 @@ use pasc_vm::types::{Type, TypeId};
 use super::alias::{has_alias, is_lookup};
 use super::block::ends_with;
 use super::branch::Asked;
-use super::call::Given;
 use super::checker::Checker;
 use super::dropped::MOVE_THE_MINUS;
 use super::order::jumps;
 use super::pattern::lets;
 use super::place::Change;
-use super::scope::Region;
+use super::scope::{Content, Region};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
@@ -67,7 +66,8 @@ impl Checker<'_> {
                 self.scope.loops += 1;
                 let arm = self.condition_arm(conditions, body, Asked::Effect);
                 self.scope.loops -= 1;
-                self.while_statement(arm?, span)
+                let arm = arm?;
+                self.while_statement(arm, span)
             }
             ast::StatementKind::Break => self.in_loop(StatementKind::Break, "break", span)?,
             ast::StatementKind::Continue => {
@@ -100,13 +100,11 @@ impl Checker<'_> {
                     message: message?,
                 }
             }
-            ast::StatementKind::SetTimer { timer, delay } => self.set_timer(timer, delay, span)?,
+            ast::StatementKind::SetTimer { timer, delay } => {
+                self.set_timer_in(timer, delay, span)?
+            }
             ast::StatementKind::SetTimerAt { timer, time } => {
-                let mut kind = self.set_timer(timer, time, span)?;
-                if let StatementKind::SetTimer { delay, .. } = &mut kind {
-                    *delay = self.time_until(delay.clone())?;
-                }
-                kind
+                self.set_timer_at(timer, time, span)?
             }
             ast::StatementKind::CancelTimer(timer) => {
                 let may = self.may_act(span, "cancel a timer");
@@ -124,33 +122,6 @@ impl Checker<'_> {
         let kind = self.statement_with_entries(kind, span)?;
         out.push(Statement { kind, span });
         Some(())
-    }
-
-    fn set_timer(
-        &mut self,
-        timer: &ast::TimerName,
-        delay: &ast::Expr,
-        span: Span,
-    ) -> Option<StatementKind> {
-        let may = self.may_act(span, "set a timer");
-        let timer = self.timer_and_key(timer);
-        let delay = self.expr_of(delay, self.names.basic.duration);
-        let (timer, key) = timer?;
-        self.note_timer(timer);
-        let delay = delay?;
-        if !may {
-            return None;
-        }
-        Some(StatementKind::SetTimer { timer, key, delay })
-    }
-
-    /// The delay from `now` until a time; zero if the time has passed.
-    fn time_until(&mut self, time: Expr) -> Option<Expr> {
-        let span = time.span;
-        self.scope.effects.time = true;
-        let now = Expr::new(ExprKind::Now, time.ty, span);
-        let given = vec![Given::Value(time), Given::Value(now)];
-        self.library_value(PRELUDE, "time_until", given, span)
     }
 
     /// A loop as long as the arm's condition holds.
@@ -307,14 +278,27 @@ impl Checker<'_> {
             return Some(());
         }
         let local = self.declare(&name, ty, *changeable)?;
+        let value = value?;
+        if !changeable {
+            self.scope.locals[local.0].content = self.content(&value);
+            self.note_whole_days(local, &value);
+        }
         out.push(Statement {
-            kind: StatementKind::Let {
-                local,
-                value: value?,
-            },
+            kind: StatementKind::Let { local, value },
             span: statement.span,
         });
         Some(())
+    }
+
+    fn content(&self, value: &Expr) -> Content {
+        match &value.kind {
+            ExprKind::Field(base, _) | ExprKind::Index(base, _) | ExprKind::GetOr(base, ..)
+                if self.is_changeable(base) =>
+            {
+                Content::Part(value.span)
+            }
+            _ => Content::Other,
+        }
     }
 
     fn assign(

@@ -9,6 +9,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
+use super::quotient::Target;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{DATE, PRELUDE};
 use crate::source::Span;
@@ -310,6 +311,9 @@ impl Checker<'_> {
         }
         if number.ty == self.names.basic.float {
             return Some(self.native_expr(Native::FloatToFixed, vec![number, count], span));
+        }
+        if places > 0 {
+            self.note_conversion(&number, Target::Places);
         }
         let digits = self.as_text(number)?;
         if places == 0 {

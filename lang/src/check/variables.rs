@@ -272,6 +272,7 @@ impl Checker<'_> {
         }
         if let Some(block) = &block {
             self.warn_of_failures(block);
+            self.warn_of_moved_dates(block);
         }
         let mut scope = std::mem::replace(&mut self.scope, Scope::new(region));
         self.functions.calls.append(&mut scope.calls);

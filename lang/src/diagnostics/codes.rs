@@ -172,6 +172,9 @@ codes! {
     REPEATED_KEY = "W0014" Warning "repeated key"
     ALWAYS_FAILS = "W0015" Warning "operation always fails"
     LOST_FRACTION = "W0016" Warning "quotient loses its fraction"
+    INVALID_DATE = "W0017" Warning "date may not exist"
+    TIME_OR_DELAY = "W0018" Warning "time and delay are mixed up"
+    EMPTY_RANGE = "W0019" Warning "empty range"
 
     UPGRADE_HANDLER = "W0020" Warning "`on upgrade` may run twice, or never"
     LETTER_AS_ANSWER = "W0021" Warning "letter can become the answer"

@@ -140,7 +140,7 @@ pub(super) const FUNCTIONS: &[(&[&str], &str)] = &[
     (&["clamp"], "this is a method: `x.clamp(a, b)`"),
     (
         &["round"],
-        "for a `float`, write `real.round()`, or `(real * 100).round() / 100` for two places; for a `Decimal`, write `amount.round(2)`",
+        "for a `Decimal`, write `amount.round(2)`; for a `float`, write `real.round()`, or `(real * 100).round() / 100` for two places",
     ),
     (
         &["range"],
