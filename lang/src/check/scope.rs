@@ -106,6 +106,8 @@ pub(super) struct LocalName {
 pub(super) enum Content {
     /// A copy of the part of a changeable variable that is written at this span.
     Part(Span),
+    /// Indices of a list, in ascending order.
+    Indices,
     Other,
 }
 

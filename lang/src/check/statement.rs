@@ -67,6 +67,7 @@ impl Checker<'_> {
                 let arm = self.condition_arm(conditions, body, Asked::Effect);
                 self.scope.loops -= 1;
                 let arm = arm?;
+                self.check_skipped_elements(&arm.block);
                 self.while_statement(arm, span)
             }
             ast::StatementKind::Break => self.in_loop(StatementKind::Break, "break", span)?,
@@ -292,6 +293,14 @@ impl Checker<'_> {
 
     fn content(&self, value: &Expr) -> Content {
         match &value.kind {
+            ExprKind::ListComprehension { item, clause }
+                if let (ExprKind::Local(index), Source::Values(values)) =
+                    (&item.kind, &clause.source)
+                    && clause.key == Some(*index)
+                    && matches!(self.types().get(values.ty), Some(Type::List { .. })) =>
+            {
+                Content::Indices
+            }
             ExprKind::Field(base, _) | ExprKind::Index(base, _) | ExprKind::GetOr(base, ..)
                 if self.is_changeable(base) =>
             {
