@@ -45,6 +45,8 @@ pub(super) struct Functions {
     pub(super) bodies: Vec<BodyFlow>,
     pub(super) watched: Findings,
     pub(super) quotients: Quotients,
+    /// The types of which the program tests two variables or fields for equality.
+    pub(super) compared_types: BTreeSet<TypeId>,
     /// The function whose body is being checked.
     pub(super) current: Option<FunctionId>,
     /// The module whose code is being checked; empty for the program itself.

@@ -335,6 +335,9 @@ impl Checker<'_> {
             );
             return None;
         }
+        if !orders {
+            self.note_equality(&left, &right);
+        }
         let (left, right) = (self.compared(left).into(), self.compared(right).into());
         Some(match operator {
             Op::Equal => ExprKind::Compare(Comparison::Equal, left, right),

@@ -2,8 +2,12 @@
 //!
 //! Two idioms look similar, and are left alone: putting an unchanged copy back to undo a change, and emptying or removing the original
 //! while the copy is in use.
+//!
+//! Two keys that are written differently count as different, except in a transfer that copies two entries of a map and stores both.
 
 use std::collections::BTreeSet;
+
+use pasc_vm::types::{Type, TypeId};
 
 use super::bodies::BodyFlow;
 use super::checker::Checker;
@@ -31,6 +35,8 @@ pub(super) struct WriteBack {
     declared: Span,
     /// The assignments that give one of the copy's variables an unrelated value.
     renewals: BTreeSet<Span>,
+    /// The last key on the way to the place, if it is the key of a map and a variable or field.
+    key: Option<(TypeId, Span)>,
 }
 
 /// Whether an expression reads a variable.
@@ -104,7 +110,80 @@ impl Checker<'_> {
                 .map(|it| it.span)
                 .collect(),
             copy,
+            key: self.named_key(store.place),
         })
+    }
+
+    fn named_key(&self, place: &Place) -> Option<(TypeId, Span)> {
+        let (container, key) = place.path.iter().rev().find_map(|step| match step {
+            PathStep::Index { container, key } => Some((*container, key)),
+            PathStep::Field { .. } => None,
+        })?;
+        let is_list = matches!(self.types().get(container), Some(Type::List { .. }));
+        (!is_list && is_named(key)).then_some((key.ty, key.span))
+    }
+
+    /// Notes `left == right`, which may rule out that two keys are equal.
+    pub(super) fn note_equality(&mut self, left: &Expr, right: &Expr) {
+        if is_named(left) && is_named(right) && !self.is_in_library() {
+            self.functions.compared_types.insert(left.ty);
+        }
+    }
+
+    /// Reports the second store of a transfer, if nothing in the program can have made sure that its two keys differ.
+    fn warn_of_equal_keys(
+        &mut self,
+        body: &BodyFlow,
+        store: &WriteBack,
+        summaries: &Summaries,
+    ) -> Option<()> {
+        let (_, key) = store
+            .key
+            .filter(|(ty, _)| !self.functions.compared_types.contains(ty))?;
+        let mut is_changed = !store.copy.is_plain;
+        let mut first = None;
+        body.graph
+            .search(store.node, &mut BTreeSet::new(), |event| {
+                is_changed |= changes(event, summaries)
+                    .iter()
+                    .any(|(path, _)| store.copy.is_in(path.root));
+                match event {
+                    Event::Bind(local) => return *local != store.copy.start,
+                    Event::Change(_, target) if store.renewals.contains(&target.whole) => {
+                        return false;
+                    }
+                    Event::Change(_, target)
+                        if target.path.root == store.path.root
+                            && target.path.steps == store.path.steps
+                            && target.exact != store.exact =>
+                    {
+                        first = first.or(body
+                            .write_backs
+                            .iter()
+                            .find(|other| other.span == target.whole));
+                    }
+                    _ => {}
+                }
+                true
+            });
+        if !is_changed {
+            return None;
+        }
+        let first = first?;
+        let [key, other] = [key, first.key?.1].map(|span| self.source.slice(span));
+        let place = &store.place;
+        let message = format!(
+            "this stores an old copy of `{place}`, and so undoes a change if `{other}` equals `{key}`"
+        );
+        self.report(
+            Diagnostic::new(&codes::STALE_COPY, store.span, message)
+                .label(store.declared, "the copy is made here")
+                .label(first.span, "this may change the original")
+                .hint(format!(
+                    "change `{place}` itself, or check that `{other} != {key}`"
+                )),
+        );
+        Some(())
     }
 
     pub(super) fn warn_of_stale_copies(&mut self, bodies: &[BodyFlow]) {
@@ -120,6 +199,7 @@ impl Checker<'_> {
         for body in bodies {
             for store in body.write_backs.iter().filter(|it| is_copied(it, bodies)) {
                 let Some(change) = undone_change(body, store, &summaries) else {
+                    self.warn_of_equal_keys(body, store, &summaries);
                     continue;
                 };
                 let WriteBack { name, place, .. } = store;
@@ -136,6 +216,10 @@ impl Checker<'_> {
             }
         }
     }
+}
+
+fn is_named(value: &Expr) -> bool {
+    matches!(value.kind, ExprKind::Local(_) | ExprKind::Field(..))
 }
 
 /// A `proc` returns a copy only if it reads the place.
