@@ -155,6 +155,36 @@ fn another_column_raises_a_doubt_but_never_settles_one() {
 }
 
 #[test]
+fn a_column_may_mix_marks_if_each_value_is_clear() {
+    let table = "clear;unclear\n1,5;1,5\n2,000.25;2.5\n-0.75;1.250\n";
+    let (said, project) = explained("sample_mixed_marks", "joined.csv", table);
+    assert_has(&said, "`Row.clear` has both decimal marks");
+    assert_has(&said, "`Row.unclear` is `text`, because `1.250` in line 4");
+    assert_eq!(
+        project.must("run --output csv").out,
+        "clear,unclear\n1.5,\"1,5\"\n2000.25,2.5\n-0.75,1.250\n"
+    );
+}
+
+#[test]
+fn a_column_can_show_that_its_commas_separate_thousands() {
+    let table = r#"clear,no_zero,small,ungrouped
+"1,570","1,571","1,570","1,570"
+776,776,2,776
+"6,718","6,718","6,718",6718
+"#;
+    let (said, rows) = explained("sample_grouped", "counts.csv", table);
+    assert_has(&said, "`Row.clear` has commas between thousands");
+    assert_has(
+        &rows.must("run").out,
+        r#"{"clear": 1570, "no_zero": "1,571", "small": "1,570", "ungrouped": "1,570"}"#,
+    );
+    for doubtful in ["n;m\n1,570;1\n776;2\n", "n,m\n\"1,570\",\"1,5\"\n776,2\n"] {
+        project("sample_grouped_doubtful", doubtful, "", &["n: text"]);
+    }
+}
+
+#[test]
 fn dates_and_times_around_1970_stay_what_they_are() {
     let table = "day,trade_date,at\n1970-03-01,19691231,1970-03-01T08:00:00Z\n";
     let (_, project) = explained("sample_1970", "old.csv", table);

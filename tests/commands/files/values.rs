@@ -46,6 +46,20 @@ fn other_rows_never_decide_what_a_value_means() {
 }
 
 #[test]
+fn a_field_with_either_mark_takes_only_clear_values() {
+    let desk = Desk::echo("either_mark", "n: Decimal");
+    let mixed = "n;x\n1.234,5;\n1,234.5;\n";
+    let option = "--decimal-mark either";
+    desk.refuses(mixed, &[option]);
+    desk.reads(mixed, option, "{\"n\": 1234.5}\n{\"n\": 1234.5}");
+    for unclear in ["n,x\n1.250,\n", "n;x\n1,250;\n", r#"{"n": "1.250"}"#] {
+        let ran = desk.read(unclear, option);
+        assert_eq!(ran.code, 5);
+        assert_has(&ran.err, "ambiguous");
+    }
+}
+
+#[test]
 fn a_value_is_taken_if_nothing_is_lost() {
     let desk = Desk::echo(
         "lossless",

@@ -16,9 +16,10 @@ use serde::Serialize;
 
 const FILES: &str = "Options for other systems' files";
 
-pub const MARKS: [(&str, Mark); 4] = [
+pub const MARKS: [(&str, Mark); 5] = [
     ("point", Mark::Point),
     ("comma", Mark::Comma),
+    ("either", Mark::Either),
     (".", Mark::Point),
     (",", Mark::Comma),
 ];
@@ -123,7 +124,7 @@ pub struct FileArgs {
     /// Encoding, such as `windows-1251` [default: detect UTF-8, UTF-16 or Windows-1252]
     #[arg(long, value_name = "NAME", help_heading = FILES)]
     encoding: Option<String>,
-    /// Decimal mark of numbers such as `1,250`: `point` or `comma`
+    /// Decimal mark of numbers such as `1,250`: `point` or `comma`; `either` lets a field mix `1.5` and `1,5`
     #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
     pub decimal_mark: Vec<String>,
     /// Allow this currency or unit before or after a number

@@ -259,9 +259,10 @@ impl Column {
             return Number::plain(text);
         }
         let number = Number::parse(text, &self.spelling, raw.trusts_point(is_for_int))?;
-        agrees(&self.mark, number.mark)
-            .then_some(number)
-            .ok_or(Unreadable::MixedMarks)
+        if !agrees(&self.mark, number.mark) && self.spelling.decimal_mark != Some(Mark::Either) {
+            return Err(Unreadable::MixedMarks);
+        }
+        Ok(number)
     }
 
     pub(crate) fn date(&self, text: &str) -> Result<Date, Unreadable> {

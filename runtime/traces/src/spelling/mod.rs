@@ -155,9 +155,10 @@ impl Unreadable {
             Unreadable::NotNumber => {
                 "`--null TEXT` reads a text as a missing value, and `--symbol TEXT` allows a currency or unit"
             }
-            Unreadable::AmbiguousNumber | Unreadable::MixedMarks => {
+            Unreadable::AmbiguousNumber => {
                 "choose with `--decimal-mark point` or `--decimal-mark comma`"
             }
+            Unreadable::MixedMarks => "if both are right, add `--decimal-mark either`",
             Unreadable::OtherMark => "`--decimal-mark FIELD=MARK` sets the mark for one field",
             Unreadable::NotWhole => "declare the field as `Decimal` or `float`",
             Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit",

@@ -15,6 +15,8 @@ const DECIMAL_ONE: u64 = 10_u64.pow(DECIMAL_PLACES);
 pub enum Mark {
     Point,
     Comma,
+    /// Only as a setting: each number must show its own mark, so `1.250` is ambiguous in any file.
+    Either,
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -47,7 +49,7 @@ impl<'t> Number<'t> {
     ) -> Result<Number<'t>, Unreadable> {
         let (is_negative, digits) = split_sign(text, spelling.symbol.as_deref());
         let read = |mark| Number::with_mark(is_negative, digits, mark);
-        if let Some(mark) = spelling.decimal_mark {
+        if let Some(mark @ (Mark::Point | Mark::Comma)) = spelling.decimal_mark {
             return read(mark).ok_or_else(|| match read(Mark::Point).or(read(Mark::Comma)) {
                 Some(_) => Unreadable::OtherMark,
                 None => Unreadable::NotNumber,
@@ -56,6 +58,7 @@ impl<'t> Number<'t> {
         let Some(number) = read(Mark::Point) else {
             return read(Mark::Comma).ok_or(Unreadable::NotNumber);
         };
+        let trusts_point = trusts_point && spelling.decimal_mark.is_none();
         // A point can only separate thousands if three digits follow it.
         let is_clear = number.mark.is_none()
             || !number.fraction.is_empty() && (trusts_point || number.fraction.len() != 3);
@@ -68,7 +71,7 @@ impl<'t> Number<'t> {
 
     fn with_mark(is_negative: bool, text: &'t str, mark: Mark) -> Option<Number<'t>> {
         let (decimal, thousands) = match mark {
-            Mark::Point => ('.', ','),
+            Mark::Point | Mark::Either => ('.', ','),
             Mark::Comma => (',', '.'),
         };
         let (mut whole, mut rest) = split_digits(text);

@@ -47,7 +47,7 @@ impl<'s> Declarations<'s> {
         given: &'s FieldOptions,
     ) -> Declarations<'s> {
         let first = Declarations::with(messages, given, false);
-        let has_comma = |leaf: &Leaf| leaf.verdict.decimal_mark == Some("comma");
+        let has_comma = |leaf: &Leaf| matches!(leaf.verdict.decimal_mark, Some("comma" | "either"));
         if first.leaves.iter().any(has_comma) {
             Declarations::with(messages, given, true)
         } else {
@@ -217,12 +217,15 @@ impl<'s> Declarations<'s> {
         shared
     }
 
-    /// Says what is left out, and why each field that is mostly numbers or dates stays text.
+    /// Says what is left out, what was concluded, and why each field that is mostly numbers or dates stays text.
     pub(super) fn notes(&self) -> Vec<String> {
         let mut notes = self.warnings.clone();
         let mut codes = Vec::new();
         for leaf in &self.leaves {
             let name = format!("`{}.{}`", leaf.record, leaf.field);
+            if let Some(remark) = &leaf.verdict.remark {
+                notes.push(format!("note: {name} {remark}"));
+            }
             match &leaf.verdict.why_text {
                 Some(WhyText::Obstacle(why)) => {
                     notes.push(format!("warning: {name} is `text`, because {why}"))

@@ -18,24 +18,40 @@ struct Fits {
     float: bool,
 }
 
+/// Signs that the commas of a field such as `776` and `1,570` separate thousands.
+///
+/// No format for decimals prints both of these values, because it would drop the zeros of one and keep that of the other.
+#[derive(Default)]
+struct Thousands {
+    has_bare_hundreds: bool,
+    /// The first value that has a comma and ends in zero.
+    round: Option<Example>,
+    /// Set by a value such as `1570`, and by a file whose commas could well be decimal marks.
+    is_doubtful: bool,
+}
+
 pub(super) struct Numbers {
     given: Spelling,
+    /// In the order of preference, so `either` comes last.
     readings: Vec<Reading<Fits>>,
     /// The values that look like a number in some spelling.
     pub(super) similar: u64,
     /// The value that has ruled out the last reading.
     misfit: Option<Example>,
+    /// The value that has ruled out a single mark for the whole field.
+    mixed: Option<Example>,
     /// The first value that needs `--decimal-mark`.
     unclear: Option<Example>,
     /// The first value such as `1.250`, whose point a run trusts only because of the kind of file.
     trusted: Option<Example>,
+    thousands: Thousands,
     shows_mark: bool,
     symbol: Option<&'static str>,
 }
 
 impl Numbers {
     pub(super) fn new(given: Spelling) -> Numbers {
-        let marks = MARKS[..2]
+        let marks = MARKS[..3]
             .iter()
             .filter(|(_, mark)| given.decimal_mark.is_none_or(|own| own == *mark));
         let readings = marks.map(|&(name, mark)| Reading {
@@ -55,8 +71,10 @@ impl Numbers {
             given,
             similar: 0,
             misfit: None,
+            mixed: None,
             unclear: None,
             trusted: None,
+            thousands: Thousands::default(),
             shows_mark: false,
             symbol: None,
         }
@@ -66,6 +84,7 @@ impl Numbers {
         if !self.readings.is_empty() {
             self.find_symbol(value.text);
             self.try_readings(value);
+            self.thousands.add(value);
         }
         if self.readings.is_empty() {
             value.keep(&mut self.misfit);
@@ -115,20 +134,41 @@ impl Numbers {
             let number = parse(&reading.spelling);
             number.is_ok_and(|number| !is_code(text, &number) && reading.found.narrow(&number))
         });
+        if self.given.decimal_mark.is_none() && self.best_mark() == Some(Mark::Either) {
+            value.keep(&mut self.mixed);
+        }
+    }
+
+    fn best_mark(&self) -> Option<Mark> {
+        self.readings.first()?.spelling.decimal_mark
     }
 
     pub(super) fn verdict(&self, has_decimal_commas: bool) -> Verdict {
-        let reading = match (&self.readings[..], &self.unclear, &self.trusted) {
-            ([], ..) => return self.explain_misfit(),
-            ([_, _], Some(number), _) => {
+        let Some(reading) = self.readings.first() else {
+            return self.explain_misfit();
+        };
+        let mut remark = self.mixed.as_ref().map(|number| {
+            format!("has both decimal marks, from {number} on, so each value is read with its own")
+        });
+        let is_rival = |other: &Reading<Fits>| other.spelling.decimal_mark == Some(Mark::Comma);
+        match (&self.unclear, &self.trusted) {
+            _ if !self.readings[1..].iter().any(is_rival) => {}
+            (Some(_), None)
+                if !has_decimal_commas && let Some(round) = self.thousands.evidence() =>
+            {
+                remark = Some(format!(
+                    "has commas between thousands, as {round} shows beside numbers without decimals"
+                ));
+            }
+            (Some(number), _) => {
                 return Verdict::blocked(number, "can be read in two ways", Some(MARK_OPTION));
             }
-            ([_, _], _, Some(number)) if has_decimal_commas => {
+            (_, Some(number)) if has_decimal_commas => {
                 let problem = "can be read in two ways, and other numbers have a decimal comma";
                 return Verdict::blocked(number, problem, Some(MARK_OPTION));
             }
-            ([reading, ..], ..) => reading,
-        };
+            _ => {}
+        }
         let ty = match reading.found {
             Fits { int: true, .. } if self.symbol.is_none() || !reading.found.decimal => "int",
             Fits { decimal: true, .. } => "Decimal",
@@ -137,6 +177,7 @@ impl Numbers {
         let has_mark = self.shows_mark || self.unclear.is_some();
         Verdict {
             symbol: self.symbol,
+            remark,
             decimal_mark: (self.given.decimal_mark.is_none() && has_mark).then_some(reading.name),
             ..Verdict::of_type(ty)
         }
@@ -160,9 +201,27 @@ impl Numbers {
 
     /// Whether a run needs `--decimal-mark` for this field, or may need it for the next file of this kind.
     pub(super) fn needs_mark(&self) -> bool {
-        let has_comma =
-            |reading: &Reading<Fits>| reading.spelling.decimal_mark == Some(Mark::Comma);
-        self.unclear.is_some() || self.readings.iter().all(has_comma)
+        self.unclear.is_some() || self.best_mark() != Some(Mark::Point)
+    }
+}
+
+impl Thousands {
+    fn add(&mut self, value: Value) {
+        let digits = value.text.trim_matches(|char: char| !char.is_ascii_digit());
+        if !digits.contains(',') {
+            self.has_bare_hundreds |= digits.len() == 3;
+            self.is_doubtful |= digits.len() > 3;
+        } else if digits.ends_with('0') {
+            value.keep(&mut self.round);
+        }
+        self.is_doubtful |= !value.raw.trusts_point(false);
+    }
+
+    fn evidence(&self) -> Option<&Example> {
+        if self.is_doubtful || !self.has_bare_hundreds {
+            return None;
+        }
+        self.round.as_ref()
     }
 }
 

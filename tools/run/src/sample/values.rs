@@ -73,6 +73,8 @@ pub(super) struct Verdict {
     /// For a field of times.
     pub(super) steps: Option<Steps>,
     pub(super) why_text: Option<WhyText>,
+    /// A conclusion that the user should check. It follows the field's name.
+    pub(super) remark: Option<String>,
 }
 
 /// Why a field that is mostly numbers or dates stays text. Each text completes "because".
