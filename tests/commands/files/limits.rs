@@ -10,11 +10,15 @@ const BOMB_MIB: usize = 1024;
 
 /// Runs the echo with 800 MB of address space.
 fn read_capped(desk: &Desk, content: impl AsRef<[u8]>) -> Ran {
+    read_capped_with(desk, content, &[])
+}
+
+fn read_capped_with(desk: &Desk, content: impl AsRef<[u8]>, options: &[&str]) -> Ran {
     desk.write("input", content);
     let mut capped = Command::new("sh");
     capped.args(["-c", r#"ulimit -v 800000; exec "$@""#, "sh", executable()]);
     capped.args("run main.pascb --trace input --as Row --output bodies".split(' '));
-    Ran::of(capped.current_dir(&desk.0).output().unwrap())
+    Ran::of(capped.args(options).current_dir(&desk.0).output().unwrap())
 }
 
 /// An archive in which `start` is followed by `filler`, over and over.
@@ -30,6 +34,16 @@ fn an_endless_field_in_an_archive_is_refused() {
     assert_eq!((ran.code, &*ran.out), (5, "{\"name\": \"a\"}\n"));
     assert_has(&ran.err, "input:3");
     assert_has(&ran.err, "32 MiB");
+}
+
+#[test]
+fn an_endless_line_of_plain_text_is_refused() {
+    let desk = Desk::echo("endless_line", "text: option<text>");
+    for layout in ["--layout=lines", "--layout=access-log"] {
+        let ran = read_capped_with(&desk, bomb("", "a"), &[layout]);
+        assert_eq!(ran.code, 5, "{layout}");
+        assert_has(&ran.err, "32 MiB");
+    }
 }
 
 #[test]
