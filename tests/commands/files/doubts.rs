@@ -4,7 +4,7 @@ use super::gzip;
 use crate::common::{assert_has, file, folder};
 use pasc_traces::checksums::Stamper;
 use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::foreign::Options;
+use pasc_traces::foreign::{Options, Text};
 use pasc_traces::intake::Source;
 use pasc_traces::{Files, Parser, Problem, Step, Whose, json};
 use pasc_vm::Program;
@@ -16,6 +16,9 @@ static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
     let source = "use std.decimal
 message Row { payee: text, amount: Decimal }
 message Order { payee: text, discount: int = 0, line2: option<text>, updated_at: option<text> }
+message Item { count: int, price: Decimal }
+message Sale { fee: int = 0 }
+message Request { bytes: int }
 enum Grade { A, NotRated }
 message Bond { grade: Grade = Grade.A, pm10: int = 0 }
 on Row(m) when m.amount > 0 { reply m }
@@ -155,6 +158,9 @@ fn a_table_that_goes_on_below_the_footer_is_a_doubt() {
         with_footer(&format!("{month}Tax,included,97.13,EUR\n"), "Total"),
         3,
     );
+    let pairs = |rest: &str| with_footer(&format!("payee,amount\na,1\nTotal,60\n{rest}"), "Total");
+    assert_doubt(pairs("b,5\n"), Cause::SkippedTable, "stdin:4:");
+    assert_clean(pairs("Average,5\n"), 1);
 }
 
 #[test]
@@ -188,7 +194,7 @@ fn a_line_of_totals_needs_two_signs() {
         "2030-01-05,Savings,608.35,\n2030-01-06,Shop,1,\n",
         "2030-01-05,Refund,-608.35,d\n2030-01-06,,0,\n",
         &format!(
-            "2030-01-05,Total,608.35,d\n{}",
+            "2030-01-05,Total,608.36,d\n{}",
             "2030-01-06,Shop,1,e\n".repeat(5)
         ),
     ] {
@@ -198,6 +204,51 @@ fn a_line_of_totals_needs_two_signs() {
         );
     }
     assert_clean(files(&["payee,amount\nShop,5\nTotal,45\n"]), 2);
+}
+
+#[test]
+fn totals_are_found_anywhere_and_in_other_forms() {
+    let many = "e,1\n".repeat(9);
+    for (rows, line) in [
+        (format!("a,4\nb,7\nSubtotal,11\n{many}"), 4),
+        (format!("a,4\nTotal a,4\n{many}Total e,9\nTotal,13\n"), 14),
+        (format!("Total,9\n{many}"), 2),
+        ("a,0.17\nb,0.17\nc,0.67\nTotal,1.00\n".to_owned(), 5),
+        ("a,4\nb,7\nИТОГО,11\n".to_owned(), 4),
+    ] {
+        let table = files(&[format!("payee,amount\n{rows}")]);
+        assert_doubt(table, Cause::TotalsRow, &format!("stdin:{line}:"));
+    }
+    assert_clean(files(&[format!("payee,amount\nTotal,8\n{many}")]), 10);
+    let shop = "payee,day,note,amount\na,2030-01-02,x,5\nTotal Fuel,2030-01-03,,60\n";
+    assert_clean(files(&[shop]), 2);
+}
+
+#[test]
+fn sums_in_two_columns_need_no_label() {
+    let orders = |rows: &str| {
+        let mut files = files(&[format!("payee,count,price\n{rows}")]);
+        files.options.message = Some("Item".to_owned());
+        files
+    };
+    let summed = orders("a,1,5\nb,2,3\nc,4,9\nEverything,7,17\n");
+    assert_doubt(summed, Cause::TotalsRow, "stdin:5:");
+    assert_clean(orders("a,1,1\nb,2,2\nc,3,3\nd,6,6\n"), 4);
+    assert_clean(orders("a,1,5\nb,2,3\nc,4,9\nd,7,2\n"), 4);
+}
+
+#[test]
+fn a_log_that_ends_inside_a_request_is_a_doubt() {
+    let log = |end: &str| {
+        let request = r#"192.0.2.7 - - [31/Jan/2030:08:00:00 +0100] "GET / HTTP/1.1" 200 5"#;
+        let mut files = files(&[format!("{request}{end}")]);
+        files.options.message = Some("Request".to_owned());
+        files.options.text = Some(Text::AccessLog);
+        files
+    };
+    assert_doubt(log(""), Cause::CutOff, "stdin:1:");
+    assert_clean(log("\n"), 1);
+    assert_clean(log(r#" "-" "tool""#), 1);
 }
 
 #[test]
@@ -347,6 +398,9 @@ fn a_missing_column_or_a_misspelt_key_is_a_doubt() {
         Cause::MissingField,
         "`--column Order.discount=Discuont`",
     );
+    let mut plural = files(&[r#"{"fees": 3}"#]);
+    plural.options.message = Some("Sale".to_owned());
+    assert_doubt(plural, Cause::MissingField, "`--column Sale.fee=fees`");
     assert_clean(orders(&[whole, "payee\n"]), 1);
     assert_clean(
         orders(&[&format!(r#"{misspelt} {{"payee": "a", "discount": 1}}"#)]),

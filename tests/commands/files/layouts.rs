@@ -157,6 +157,12 @@ fn no_row_is_left_out_or_misread_without_a_word() {
             "name,amount\nTotal Fuel,1\nb,2\nTotal,3\n",
             "--footer Total",
             0,
+            "the table goes on here",
+        ),
+        (
+            "name,amount\na,1\nTotal Fuel,1\nb,x\nTotal,3\n",
+            "--footer Total",
+            0,
             "2 further lines that could be data",
         ),
         (

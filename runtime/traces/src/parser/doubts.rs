@@ -42,7 +42,9 @@ impl Parser<'_> {
                     .extend(self.present.wrong_checksum(name, u64::MAX));
             }
             let ends_inside_line = self.present.tally.borrow().ends_inside_line;
-            self.doubts.extend(records.doubts_at_end(ends_inside_line));
+            let starts_with_sum = self.rules[0].starts_with_sum();
+            self.doubts
+                .extend(records.doubts_at_end(ends_inside_line, starts_with_sum));
             if self.number == 0 && bytes > 0 {
                 self.notes.push(format!("note: {name} has no records"));
             }

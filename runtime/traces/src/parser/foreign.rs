@@ -33,7 +33,7 @@ impl Parser<'_> {
             return Ok(Step::End);
         };
         let rules = &self.rules[0];
-        rules.summed_terms.set(0);
+        rules.summed_terms.take();
         self.is_malformed = false;
         let read = records.scan(|found| {
             self.number = found.line;

@@ -12,11 +12,13 @@ mod moved_dates;
 pub(crate) mod path;
 pub(crate) mod provenance;
 pub(crate) mod spellings;
+mod sums;
 pub(crate) mod table;
 pub(crate) mod target;
 
 use crate::doubt::Doubt;
 use crate::options::FieldOptions;
+use crate::records::SummedTerms;
 use crate::records::members::Raw;
 use crate::spelling::dates::{self, Date};
 use crate::spelling::numbers::{Mark, Number};
@@ -29,6 +31,7 @@ use provenance::{Fact, Provenance};
 use spellings::Clash;
 use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::HashMap;
+use sums::Sum;
 use table::Table;
 use target::Target;
 
@@ -44,8 +47,8 @@ pub(crate) struct Rules {
     variants: RefCell<HashMap<u32, Choices, foldhash::fast::RandomState>>,
     pub(crate) clash: Clash,
     pub(crate) provenance: RefCell<Provenance>,
-    /// If a number of the last record was the sum of its field so far: the number of terms in that sum. The parser resets it.
-    pub(crate) summed_terms: Cell<u64>,
+    /// For the last record. The parser resets it.
+    pub(crate) summed_terms: Cell<SummedTerms>,
 }
 
 /// One field.
@@ -61,8 +64,7 @@ pub(crate) struct Column {
     pub(crate) is_in_file: Cell<bool>,
     /// Whether an earlier file has had it, or a doubt has reported it.
     is_accounted_for: Cell<bool>,
-    /// The sum of its numbers in the present file, and how many of them were not zero.
-    sum: Cell<(f64, u64)>,
+    sum: Cell<Sum>,
     /// How often its default took the place of an empty value.
     pub(crate) defaults: Cell<u64>,
     mark: Cell<Option<Mark>>,
@@ -81,7 +83,7 @@ impl Rules {
             variants: RefCell::default(),
             clash: Clash::default(),
             provenance: RefCell::default(),
-            summed_terms: Cell::new(0),
+            summed_terms: Cell::default(),
             tables: (0..program.types.len()).map(|_| OnceCell::new()).collect(),
         }
     }
@@ -211,19 +213,6 @@ impl Rules {
         let mut doubts = self.missing_fields(types, file, envelope);
         doubts.extend(self.clash.take_doubt(file));
         doubts
-    }
-
-    /// Adds a number to the sum of its field, which helps to recognise a line of totals.
-    #[inline]
-    pub(crate) fn add_up(&self, column: &Column, number: f64) {
-        const TOLERANCE: f64 = 1e-9;
-        let (sum, terms) = column.sum.get();
-        if (number - sum).abs() < TOLERANCE * number.abs() {
-            self.summed_terms.update(|most| most.max(terms));
-        }
-        column
-            .sum
-            .set((sum + number, terms + u64::from(number != 0.0)));
     }
 
     /// How often a default took the place of an empty value.

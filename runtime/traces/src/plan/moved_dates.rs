@@ -19,7 +19,7 @@ impl Rules {
         let doubts = columns.filter_map(|column| {
             let date = cited(&column.moved_date.take()?);
             let (name, advice) = match &*column.name {
-                "" => ("now", "read it into a field of type `Date`"),
+                "" => ("now", "remove `--time-field` if the program does not need `now`"),
                 name => (name, "declare the field as `Date`"),
             };
             let text = format!(

@@ -2,7 +2,7 @@
 
 use super::cells::Cells;
 use super::header::Kind;
-use super::totals::is_label;
+use super::totals::{has_word, is_label};
 use super::{TableOptions, counted};
 use crate::doubt::{Cause, Doubt};
 
@@ -10,14 +10,29 @@ use crate::doubt::{Cause, Doubt};
 const SAMPLED_ROWS: u64 = 200;
 /// This many wide lines can be remarks even below a shorter table.
 const MAX_REMARKS: u64 = 5;
+/// In a table of names and numbers, only such a word tells a remark such as `Average,5` from a row.
+const FIGURES: [&str; 12] = [
+    "average",
+    "mean",
+    "median",
+    "minimum",
+    "maximum",
+    "count",
+    "balance",
+    "saldo",
+    "anzahl",
+    "durchschnitt",
+    "tax",
+    "vat",
+];
 
 pub(super) struct Footer {
     start: String,
     delimiter: Option<u8>,
     cells: Cells,
     rows: u64,
-    /// What the first rows of the table hold, without repeats.
-    shapes: Vec<Vec<Kind>>,
+    /// What each column holds in the first rows, without repeats.
+    columns: Vec<Vec<Kind>>,
     pub(super) lines: u64,
     /// The lines after the first that are as wide as a row.
     wide_lines: u64,
@@ -32,7 +47,7 @@ impl Footer {
             delimiter,
             cells: Cells::new(delimiter, options),
             rows: 0,
-            shapes: Vec::new(),
+            columns: Vec::new(),
             lines: 0,
             wide_lines: 0,
             lost_line: None,
@@ -41,10 +56,14 @@ impl Footer {
 
     pub(super) fn note_row(&mut self, row: &Cells) {
         self.rows += 1;
-        if self.rows <= SAMPLED_ROWS {
-            let shape = Vec::from_iter(row.iter().map(kind));
-            if !self.shapes.contains(&shape) {
-                self.shapes.push(shape);
+        if self.rows > SAMPLED_ROWS {
+            return;
+        }
+        let width = self.columns.len().max(row.iter().len());
+        self.columns.resize_with(width, Vec::new);
+        for (kinds, kind) in self.columns.iter_mut().zip(row.iter().map(kind)) {
+            if !kinds.contains(&kind) {
+                kinds.push(kind);
             }
         }
     }
@@ -85,12 +104,18 @@ impl Footer {
             return false;
         }
         let shape = Vec::from_iter(self.cells.iter().map(kind));
-        // In a table of names and numbers, a remark such as `Average,5` looks like any row.
         let texts = shape.iter().filter(|kind| **kind == Kind::Text).count();
-        let is_distinct = shape.first() == Some(&Kind::Value) || texts > 1;
-        // Without any row above it, the footer is probably in the wrong place.
-        is_distinct
-            && (self.shapes.contains(&shape) || self.rows == 0 && shape.contains(&Kind::Value))
+        let has_value = shape.contains(&Kind::Value);
+        let is_figure = self.cells.iter().any(|cell| has_word(cell, &FIGURES));
+        let is_distinct = shape.first() == Some(&Kind::Value)
+            || texts > 1
+            || texts == 1 && has_value && !is_figure;
+        if self.rows == 0 {
+            // Without any row above it, the footer is probably in the wrong place.
+            return is_distinct && has_value;
+        }
+        let mut columns = self.columns.iter().zip(&shape);
+        is_distinct && columns.all(|(kinds, kind)| kinds.contains(kind))
     }
 
     pub(super) fn doubt(&self, file: &str, ends_inside_line: bool) -> Option<Doubt> {

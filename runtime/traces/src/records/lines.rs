@@ -5,6 +5,7 @@ use super::charset::Charset;
 use super::fields::Fields;
 use super::{Scanned, access_log};
 use crate::bytes::window::Window;
+use crate::doubt::{Cause, Doubt};
 use crate::options::{Options, Text};
 use crate::spelling::cited;
 use crate::text::Encoding;
@@ -115,6 +116,18 @@ impl Lines {
             }
             skipped_bytes += length + 1;
         }
+    }
+
+    /// A request that is cut off inside its size, or right after it, still reads as a line of a `common` log.
+    pub(super) fn doubt_at_end(&self, ends_inside_line: bool) -> Option<Doubt> {
+        if self.kind != Text::AccessLog || !ends_inside_line || self.text.ends_with('"') {
+            return None;
+        }
+        let text = format!(
+            "{}:{}: the log seems to be cut off, because its last line has no end; copy it again",
+            self.name, self.line
+        );
+        Some(Doubt::new(Cause::CutOff, text))
     }
 
     pub(super) fn notes(&self) -> Vec<String> {

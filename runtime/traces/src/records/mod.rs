@@ -23,6 +23,7 @@ mod totals;
 mod width;
 
 pub use header::{Layout, Wanted};
+pub(crate) use totals::SummedTerms;
 
 use crate::bytes::window::Window;
 use crate::checksums;
@@ -175,9 +176,9 @@ impl Records {
         }
     }
 
-    /// Notes that the last record has become an input. One of its numbers is the sum of `summed_terms` earlier ones, unless that is 0.
+    /// Notes that the last record has become an input.
     #[inline]
-    pub(crate) fn accept(&mut self, summed_terms: u64) {
+    pub(crate) fn accept(&mut self, summed_terms: SummedTerms) {
         if let Format::Table(table) = &mut self.format {
             table.accept(summed_terms);
         }
@@ -190,10 +191,16 @@ impl Records {
         }
     }
 
-    pub(crate) fn doubts_at_end(&self, ends_inside_line: bool) -> Vec<Doubt> {
+    /// `starts_with_sum` says that a number of the first record is the sum of those below it.
+    pub(crate) fn doubts_at_end(
+        &self,
+        ends_inside_line: bool,
+        starts_with_sum: bool,
+    ) -> Vec<Doubt> {
         match &self.format {
-            Format::Table(table) => table.doubts_at_end(ends_inside_line),
-            Format::Events(_) | Format::Lines(_) => Vec::new(),
+            Format::Table(table) => table.doubts_at_end(ends_inside_line, starts_with_sum),
+            Format::Lines(lines) => Vec::from_iter(lines.doubt_at_end(ends_inside_line)),
+            Format::Events(_) => Vec::new(),
         }
     }
 

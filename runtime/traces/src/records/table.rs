@@ -8,7 +8,7 @@ use super::fields::Fields;
 use super::footer::Footer;
 use super::header::{self, Layout, Wanted};
 use super::quotes::{Quotes, Separator};
-use super::totals::Totals;
+use super::totals::{SummedTerms, Totals};
 use super::width::Width;
 use super::{Checks, Options, Scanned, counted};
 use crate::bytes::window::Window;
@@ -195,7 +195,7 @@ impl Table {
     }
 
     #[inline]
-    pub(super) fn accept(&mut self, summed_terms: u64) {
+    pub(super) fn accept(&mut self, summed_terms: SummedTerms) {
         self.totals.push(&self.cells, self.line, summed_terms);
     }
 
@@ -210,13 +210,17 @@ impl Table {
         Some(Doubt::new(Cause::SkippedTable, text))
     }
 
-    pub(super) fn doubts_at_end(&self, ends_inside_line: bool) -> Vec<Doubt> {
+    pub(super) fn doubts_at_end(
+        &self,
+        ends_inside_line: bool,
+        starts_with_sum: bool,
+    ) -> Vec<Doubt> {
         let footer = self
             .footer
             .as_ref()
             .and_then(|footer| footer.doubt(&self.name, ends_inside_line));
         self.totals
-            .doubt_at_end(&self.name)
+            .doubt_at_end(&self.name, starts_with_sum)
             .into_iter()
             .chain(footer)
             .chain(self.quotes.doubts())

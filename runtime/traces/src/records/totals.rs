@@ -1,13 +1,15 @@
-//! Notices a line of totals near the end of a table.
+//! Notices a line of totals among the rows of a table.
 //!
-//! Such a row shows two of three signs: a label such as `Total`, a number that is the sum of those above it, and a *gap*, which is an
-//! empty cell in a column that all other rows fill. The last two are cheap to see, so only a row that has one is searched for a label.
+//! Near the end, such a row shows two of three signs: a label such as `Total`, a number that is the sum of those above it, and a *gap*,
+//! which is an empty cell in a column that all other rows fill. The last two are cheap to see, so only a row that has one is searched for
+//! a label. Further up, chance has more rows to work with, so it takes a label and an exact sum.
 
 use super::cells::Cells;
 use crate::doubt::{Cause, Doubt};
-use crate::spelling::as_argument;
+use crate::spelling::{Spelling, Unreadable, as_argument, times};
 
-const LABELS: [&str; 14] = [
+/// In lower case.
+const LABELS: [&str; 32] = [
     "total",
     "totals",
     "subtotal",
@@ -17,88 +19,168 @@ const LABELS: [&str; 14] = [
     "gesamt",
     "gesamtsumme",
     "gesamtbetrag",
+    "gesamtergebnis",
+    "ergebnis",
+    "endsumme",
     "insgesamt",
     "zwischensumme",
     "totaal",
+    "eindtotaal",
     "totale",
     "totalt",
+    "totaux",
+    "summa",
+    "suma",
+    "razem",
+    "celkem",
+    "összesen",
+    "toplam",
+    "yhteensä",
+    "итого",
+    "всего",
+    "合計",
+    "合计",
+    "总计",
+    "합계",
 ];
 /// How many rows count as near the end.
 const LAST_ROWS: u64 = 5;
+
+/// If a number of a row is the sum of those above it: how many terms that sum has. Otherwise 0.
+#[derive(Clone, Copy, Default)]
+pub(crate) struct SummedTerms {
+    pub(crate) exact: u64,
+    /// Also counts a sum that is rounded, or that leaves out subtotals.
+    pub(crate) close: u64,
+    /// The last exact sum of several terms, and whether another column has a different one.
+    pub(crate) sum: f64,
+    pub(crate) has_two_sums: bool,
+}
 
 #[derive(Default)]
 pub(super) struct Totals {
     rows: u64,
     /// A bit for each column that was empty in an ordinary row.
     empty_columns: u64,
+    /// The line of the first row, if it starts with a label.
+    labelled_top: Option<u64>,
+    /// The first row that has a label and an exact sum.
+    certain: Option<Suspect>,
     suspects: Vec<Suspect>,
 }
 
+#[derive(Clone)]
 struct Suspect {
     /// Its number among the rows.
     row: u64,
     line: u64,
-    /// The gaps of a row without a label. Later rows with the same gaps clear it.
+    /// The gaps, if the row is suspected only with them. Later rows with the same gaps clear it.
     gaps: Option<u64>,
     /// A value for `--footer`.
     start: String,
 }
 
 impl Totals {
-    /// One of the row's numbers is the sum of `summed_terms` earlier ones, unless that is 0.
     #[inline]
-    pub(super) fn push(&mut self, cells: &Cells, line: u64, summed_terms: u64) {
+    pub(super) fn push(&mut self, cells: &Cells, line: u64, terms: SummedTerms) {
         self.rows += 1;
         let gaps = cells.empty_columns() & !self.empty_columns;
-        if gaps != 0 || summed_terms > 0 {
-            self.examine(cells, line, summed_terms, gaps);
+        if gaps != 0 || terms.close > 0 || self.rows == 1 {
+            self.examine(cells, line, terms, gaps);
         }
     }
 
     #[cold]
-    fn examine(&mut self, cells: &Cells, line: u64, summed_terms: u64, gaps: u64) {
+    fn examine(&mut self, cells: &Cells, line: u64, terms: SummedTerms, gaps: u64) {
         let first = cells
             .iter()
             .find(|cell| !cell.is_empty())
             .unwrap_or_default();
+        let starts_with_label = is_label(first);
+        if self.rows == 1 && starts_with_label {
+            self.labelled_top = Some(line);
+        }
         // After a date or an id, `Total` may be the name of a shop. And short sums match by chance, as in the ids 1, 2 and 3.
-        let has_label = is_label(first) || summed_terms > 1 && cells.iter().any(is_label);
+        let is_certain = terms.exact > 1 && cells.iter().any(is_label);
+        let has_sum = terms.exact > 0 || terms.close > 1;
+        let has_label = starts_with_label && (has_sum || gaps != 0 && !is_payment(first, cells));
+        let is_clear = is_certain || has_label || terms.has_two_sums;
         let starts_with_gap = gaps & 1 == 1;
-        let is_bare_sum = gaps != 0 && summed_terms > 2 || starts_with_gap && summed_terms > 1;
-        if self.rows == 1 || !(has_label || is_bare_sum) {
+        let is_bare_sum = gaps != 0 && terms.exact > 2 || starts_with_gap && terms.exact > 1;
+        if self.rows == 1 || !(is_clear || is_bare_sum) {
             self.empty_columns |= gaps;
             return;
         }
         let start = match cells.row().split_once(first) {
-            _ if is_label(first) => first,
+            _ if starts_with_label => first,
             Some((empty_cells, _)) if starts_with_gap => empty_cells,
             _ => cells.row(),
         };
-        self.suspects
-            .retain(|suspect| self.rows - suspect.row < LAST_ROWS);
-        self.suspects.push(Suspect {
+        let suspect = Suspect {
             row: self.rows,
             line,
-            gaps: (!has_label).then_some(gaps),
+            gaps: (!is_clear).then_some(gaps),
             start: as_argument(start),
-        });
+        };
+        if is_certain && self.certain.is_none() {
+            self.certain = Some(suspect.clone());
+        }
+        self.suspects
+            .retain(|suspect| self.rows - suspect.row < LAST_ROWS);
+        self.suspects.push(suspect);
     }
 
-    pub(super) fn doubt_at_end(&self, file: &str) -> Option<Doubt> {
-        let Suspect { line, start, .. } = self.suspects.iter().find(|suspect| {
+    pub(super) fn doubt_at_end(&self, file: &str, starts_with_sum: bool) -> Option<Doubt> {
+        const FILTER: &str = "skip such rows in the handler, and add `--allow totals-row`";
+        let (line, advice) = match (self.labelled_top, self.first_suspect()) {
+            (Some(line), _) if starts_with_sum => (line, FILTER.to_owned()),
+            (_, None) => return None,
+            (_, Some(suspect)) => {
+                let mut advice = format!(
+                    "to end the table before it, add `--footer {}`",
+                    suspect.start
+                );
+                if suspect.row < self.rows {
+                    advice += &format!("; if records follow it, {FILTER}");
+                }
+                (suspect.line, advice)
+            }
+        };
+        let text = format!(
+            "{file}:{line}: this row looks like a line of totals, but was read as a record; {advice}"
+        );
+        Some(Doubt::new(Cause::TotalsRow, text))
+    }
+
+    fn first_suspect(&self) -> Option<&Suspect> {
+        let near_end = self.suspects.iter().filter(|suspect| {
             self.rows - suspect.row < LAST_ROWS
                 && suspect
                     .gaps
                     .is_none_or(|gaps| gaps & !self.empty_columns != 0)
-        })?;
-        let text = format!(
-            "{file}:{line}: this row looks like a line of totals, but was read as a record; to end the table before it, add `--footer {start}`"
-        );
-        Some(Doubt::new(Cause::TotalsRow, text))
+        });
+        near_end
+            .chain(&self.certain)
+            .min_by_key(|suspect| suspect.row)
     }
 }
 
+/// Whether a label is more likely a name, as in `Total Wine,2030-01-05`.
+fn is_payment(label: &str, cells: &Cells) -> bool {
+    let is_date = |cell| times::time(cell, &Spelling::default()) != Err(Unreadable::NotTime);
+    words(label).any(|word| !is_label(word)) && cells.iter().any(is_date)
+}
+
+fn words(cell: &str) -> impl Iterator<Item = &str> {
+    let words = cell.split(|char: char| !char.is_alphanumeric());
+    words.filter(|word| !word.is_empty())
+}
+
+/// Whether a cell has one of these words, which are in lower case.
+pub(super) fn has_word(cell: &str, wanted: &[&str]) -> bool {
+    words(cell).any(|word| wanted.contains(&&*word.to_lowercase()))
+}
+
 pub(super) fn is_label(cell: &str) -> bool {
-    let mut words = cell.split(|char: char| !char.is_alphanumeric());
-    words.any(|word| LABELS.iter().any(|label| label.eq_ignore_ascii_case(word)))
+    has_word(cell, &LABELS)
 }

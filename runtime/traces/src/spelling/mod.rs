@@ -185,8 +185,11 @@ impl Unreadable {
                 "check `--date-format`; `--date-format FIELD=FORMAT` sets the format for one field"
             }
             Unreadable::TimeRange => "declare the field as `text`",
-            Unreadable::SkippedTime | Unreadable::RepeatedTime => {
+            Unreadable::SkippedTime => {
                 "choose with `--clock-change earlier` or `--clock-change later`"
+            }
+            Unreadable::RepeatedTime => {
+                "choose with `--clock-change earlier` or `--clock-change later`; neither tells the two passes of that hour apart, so a file with both needs offsets"
             }
             Unreadable::NoZone => return None,
         })

@@ -16,11 +16,16 @@ pub fn alike(left: &str, right: &str) -> bool {
     essence(left).eq(essence(right)) && (essence(left).next().is_some() || left == right)
 }
 
-/// Whether two names are at most one slip apart. Names such as `line1` and `line2`, or `date` and `data`, differ on purpose.
+/// Whether two names are at most one slip apart. Names such as `line1` and `line2`, or `date` and `data`, differ on purpose,
+/// but a plural is a slip at any length.
 pub(crate) fn is_misspelling(left: &str, right: &str) -> bool {
     const MIN_CHARS: usize = 5;
     let [left, right] = [left, right].map(folded);
+    let is_plural =
+        |plural: &str, name: &str| plural.strip_suffix('s') == Some(name) && name.len() > 1;
     left == right
+        || is_plural(&left, &right)
+        || is_plural(&right, &left)
         || left.chars().count().max(right.chars().count()) >= MIN_CHARS
             && left
                 .matches(char::is_numeric)
