@@ -146,6 +146,24 @@ pending,1.25,3 kg,18,2030-01-05 09:00-10:00,11-15-22
 }
 
 #[test]
+fn a_value_that_could_lose_its_sign_or_size_stays_text() {
+    let table = "booking,price,pesos\n7.50 DR,€2,$2.500\n3.00,$3,$800\n";
+    let (said, _) = explained("sample_signs", "rows.csv", table);
+    assert_has(&said, "`7.50 DR` in line 2 may have a mark of debit");
+    assert_has(&said, "`$3` in line 3 is not in `€`");
+    assert_has(&said, "`$2.500` in line 2 can be read in two ways");
+    assert!(!said.contains("--symbol"), "{said}");
+}
+
+#[test]
+fn a_header_that_no_value_confirms_is_reported() {
+    let warning = "line 1 may be a record";
+    assert_has(&explained("sample_words", "a.txt", "ash\nelm\n").0, warning);
+    let (said, _) = explained("sample_names", "a.txt", "height\n12\n");
+    assert!(!said.contains(warning), "{said}");
+}
+
+#[test]
 fn another_column_raises_a_doubt_but_never_settles_one() {
     let table = "booked;due;net;gross\n25/01/2030;02/03/2030;2,5;1.250\n";
     let fields = ["booked: Date", "due: text", "net: Decimal", "gross: text"];

@@ -217,6 +217,12 @@ impl<'s> Declarations<'s> {
         shared
     }
 
+    /// Whether no field is mostly numbers, dates or the like.
+    pub(super) fn has_only_words(&self) -> bool {
+        let mut verdicts = self.leaves.iter().map(|leaf| &leaf.verdict);
+        verdicts.all(|verdict| verdict.ty == "text" && verdict.why_text.is_none())
+    }
+
     /// Says what is left out, what was concluded, and why each field that is mostly numbers or dates stays text.
     pub(super) fn notes(&self) -> Vec<String> {
         let mut notes = self.warnings.clone();

@@ -23,6 +23,8 @@ const LAYOUT_OPTIONS: [&str; 6] = [
 pub(super) struct Detected {
     pub(super) title_lines: u64,
     pub(super) lacks_header: bool,
+    /// Whether it has taken a line for the header without an option saying so.
+    pub(super) has_found_header: bool,
 }
 
 /// Adds the layout and the name of the message to the options.
@@ -87,6 +89,7 @@ fn add_table(layout: Layout, args: &mut FileArgs) -> Detected {
             args.skip_lines = Some(layout.skipped_lines).filter(|count| *count > 0);
         } else {
             detected.title_lines = layout.skipped_lines;
+            detected.has_found_header = true;
         }
     }
     let is_used = |(_, byte): &&(&str, u8)| Some(*byte) == layout.delimiter;

@@ -64,6 +64,8 @@ pub struct Sample {
     /// The lines above a header that a run finds by itself.
     pub title_lines: u64,
     pub notes: Vec<String>,
+    /// If so, nothing tells a header from a record.
+    has_only_words: bool,
     /// The first of each cause.
     doubts: BTreeMap<Cause, String>,
 }
@@ -138,6 +140,7 @@ impl Request<'_> {
             records: 0,
             title_lines: 0,
             notes: Vec::new(),
+            has_only_words: declarations.has_only_words(),
             doubts: BTreeMap::new(),
         };
         let unhandled = self.check_file(&plan, &mut sample)?;
@@ -220,6 +223,10 @@ impl Sample {
         let args = &self.options.recorded.files;
         if detected.lacks_header {
             self.notes.push("note: the table seems to have no header, so its fields are numbered; if it has one, delete the project and create it again with `--skip-lines COUNT`, the number of lines above that header".to_owned());
+        }
+        if detected.has_found_header && self.has_only_words {
+            let line = detected.title_lines + 1;
+            self.notes.push(format!("warning: all columns are text, so line {line} may be a record instead of the header; if it is, delete the project and create it again with `--no-header` or `--layout lines`"));
         }
         if let (None, Some(footer)) = (&given.footer, &args.footer) {
             self.notes.push(format!("note: the lines from {} on seem to be totals or remarks, so the job leaves them out; see `footer` in pasc.toml", cited(footer)));

@@ -8,6 +8,8 @@ use pasc_traces::spelling::{Spelling, Unreadable};
 const CURRENCIES: [&str; 15] = [
     "$", "€", "£", "¥", "₹", "US$", "CA$", "A$", "R$", "zł", "kr", "CHF", "EUR", "GBP", "USD",
 ];
+/// Marks of debit and credit, in lower case. `--symbol` would drop the sign that they stand for.
+const SIDES: [&str; 7] = ["dr", "db", "cr", "d", "c", "s", "h"];
 const MARK_OPTION: &str = "`--decimal-mark point` or `comma`";
 
 /// The numeric types, from the narrowest.
@@ -18,13 +20,13 @@ struct Fits {
     float: bool,
 }
 
-/// Signs that the commas of a field such as `776` and `1,570` separate thousands.
+/// Signs that the separator in a field such as `776` and `1,570` stands between thousands.
 ///
 /// No format for decimals prints both of these values, because it would drop the zeros of one and keep that of the other.
 #[derive(Default)]
 struct Thousands {
     has_bare_hundreds: bool,
-    /// The first value that has a comma and ends in zero.
+    /// The first value that has a separator and ends in zero.
     round: Option<Example>,
     /// Set by a value such as `1570`, and by a file whose commas could well be decimal marks.
     is_doubtful: bool,
@@ -167,6 +169,10 @@ impl Numbers {
                 let problem = "can be read in two ways, and other numbers have a decimal comma";
                 return Verdict::blocked(number, problem, Some(MARK_OPTION));
             }
+            (_, Some(_)) if let Some(round) = self.thousands.evidence() => {
+                let problem = "can be read in two ways, and other values have no decimals";
+                return Verdict::blocked(round, problem, Some(MARK_OPTION));
+            }
             _ => {}
         }
         let ty = match reading.found {
@@ -191,11 +197,26 @@ impl Numbers {
         let looks_like_code =
             |number: Number| is_code(text, &number) || number.int() == Err(Unreadable::TooLarge);
         if Number::parse(text, &self.given, true).is_ok_and(looks_like_code) {
-            Verdict::text(WhyText::Code(format!("{misfit} looks like a code")))
-        } else if self.given.symbol.is_none() && unit_of(text).is_some() {
-            Verdict::blocked(misfit, "has a unit", Some("`--symbol TEXT`"))
-        } else {
-            Verdict::misfit(misfit, "numbers")
+            return Verdict::text(WhyText::Code(format!("{misfit} looks like a code")));
+        }
+        let Some(unit) = unit_of(text) else {
+            return Verdict::misfit(misfit, "numbers");
+        };
+        let has_capital = unit.starts_with(char::is_uppercase);
+        match self.given.symbol.as_deref() {
+            _ if has_capital && SIDES.contains(&&*unit.to_lowercase()) => {
+                let problem =
+                    "may have a mark of debit or credit, which the handler must turn into a sign";
+                Verdict::blocked(misfit, problem, None)
+            }
+            None => Verdict::blocked(misfit, "has a unit", Some("`--symbol TEXT`")),
+            Some(symbol) if symbol != unit => {
+                let problem = format!(
+                    "is not in `{symbol}`, and a field of numbers has one currency or unit"
+                );
+                Verdict::blocked(misfit, &problem, None)
+            }
+            Some(_) => Verdict::misfit(misfit, "numbers"),
         }
     }
 
@@ -208,7 +229,7 @@ impl Numbers {
 impl Thousands {
     fn add(&mut self, value: Value) {
         let digits = value.text.trim_matches(|char: char| !char.is_ascii_digit());
-        if !digits.contains(',') {
+        if !digits.contains([',', '.']) {
             self.has_bare_hundreds |= digits.len() == 3;
             self.is_doubtful |= digits.len() > 3;
         } else if digits.ends_with('0') {

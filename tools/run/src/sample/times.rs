@@ -165,7 +165,11 @@ impl Times {
                 "has the name of a zone instead of an offset",
                 "options such as `--date-format '%F %T EST' --utc-offset -05:00`",
             ),
-            Err(Unreadable::SkippedTime | Unreadable::RepeatedTime) => (
+            Err(Unreadable::RepeatedTime) => (
+                "falls into an hour that the clocks repeat",
+                "`--clock-change earlier` or `later`, unless the file has both passes of that hour",
+            ),
+            Err(Unreadable::SkippedTime) => (
                 "falls into a change of the clocks",
                 "`--clock-change earlier` or `later`",
             ),
