@@ -116,10 +116,14 @@ Total;;$957.50\n\nPrinted on 1 April 2030\n";
 
 #[test]
 fn a_footer_never_takes_records_with_it() {
-    let table = "payee,n,amount\na,1,5\nb,7,6\nTotal,,11\nc,2,4\n";
-    let (said, project) = explained("sample_subtotal", "sums.csv", table);
-    assert_has(&said, "`totals-row`");
-    assert_eq!(project.pasc("run").code, 1);
+    for table in [
+        "payee,n,amount\na,1,5\nb,7,6\nTotal,,11\nc,2,4\n",
+        "payee,amount\nTotal,15\na,5\nb,6\nc,4\n",
+    ] {
+        let (said, project) = explained("sample_subtotal", "sums.csv", table);
+        assert_has(&said, "`totals-row`");
+        assert_eq!(project.pasc("run").code, 1);
+    }
 
     let desk = Desk::new("sample_cut_off", "");
     desk.write("sample", "name,amount\nann,1\nbob,2\ncy");

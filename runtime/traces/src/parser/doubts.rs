@@ -13,6 +13,11 @@ impl Parser<'_> {
         self.doubts.pop_front()
     }
 
+    /// Whether the last row so far looks like a line of totals.
+    pub fn ends_with_totals(&self) -> bool {
+        matches!(&self.source, Some(Source::Foreign(records)) if records.ends_with_totals())
+    }
+
     pub(super) fn doubt_unknown_type(&mut self) {
         if self.doubts.len() < MAX_WAITING_NO_HANDLER {
             let text = format!(

@@ -204,6 +204,10 @@ impl Records {
         }
     }
 
+    pub(crate) fn ends_with_totals(&self) -> bool {
+        matches!(&self.format, Format::Table(table) if table.totals.is_last_row_suspect())
+    }
+
     /// Whether the last read has found no record because it skipped a line of the footer. More lines may follow.
     pub(crate) fn is_in_footer(&self) -> bool {
         matches!(&self.format, Format::Table(table) if table.is_in_footer)

@@ -42,7 +42,7 @@ pub(super) struct Table {
     footer: Option<Footer>,
     /// The line on which the last row starts.
     pub(super) line: u64,
-    totals: Totals,
+    pub(super) totals: Totals,
     /// If they are seen, they are in the last column.
     pub(super) checks: Checks,
     pub(super) malformed: Option<Malformed>,

@@ -152,6 +152,11 @@ impl Totals {
         Some(Doubt::new(Cause::TotalsRow, text))
     }
 
+    pub(super) fn is_last_row_suspect(&self) -> bool {
+        let last = self.suspects.last();
+        last.is_some_and(|suspect| suspect.row == self.rows)
+    }
+
     fn first_suspect(&self) -> Option<&Suspect> {
         let near_end = self.suspects.iter().filter(|suspect| {
             self.rows - suspect.row < LAST_ROWS

@@ -66,6 +66,7 @@ pub struct Sample {
     pub notes: Vec<String>,
     /// If so, nothing tells a header from a record.
     has_only_words: bool,
+    ends_with_totals: bool,
     /// The first of each cause.
     doubts: BTreeMap<Cause, String>,
 }
@@ -89,7 +90,7 @@ impl Request<'_> {
             }
         }
         let mut sample = self.fit(&contents, &args)?;
-        if given.footer.is_none() && sample.doubts.contains_key(&Cause::TotalsRow) {
+        if given.footer.is_none() && sample.ends_with_totals {
             sample = self.without_totals(&contents, &args).unwrap_or(sample);
         }
         sample.explain(&detected, given);
@@ -141,6 +142,7 @@ impl Request<'_> {
             title_lines: 0,
             notes: Vec::new(),
             has_only_words: declarations.has_only_words(),
+            ends_with_totals: false,
             doubts: BTreeMap::new(),
         };
         let unhandled = self.check_file(&plan, &mut sample)?;
@@ -182,6 +184,7 @@ impl Request<'_> {
             }
             progress.step();
         }
+        sample.ends_with_totals = parser.ends_with_totals();
         let remarks = parser.remarks();
         sample.notes = remarks.lines;
         Ok(remarks.unhandled)
