@@ -1,10 +1,11 @@
-//! Bits that flip in `pasc run` outside the machine: aimed at its buffers and constants, and at random.
+//! Bits that flip in `pasc run` outside the machine: aimed at its buffers, constants and plans, and at random.
 #![cfg(target_os = "linux")]
 
 mod buffers;
 #[cfg(target_arch = "x86_64")]
 mod campaign;
 mod constants;
+mod plans;
 mod zones;
 
 use std::fs::File;
@@ -33,6 +34,11 @@ fn wait_until_blocked(child: &Child) {
 
 /// Flips the lowest bit of the last byte of one copy of `needle`, in memory with these rights. Returns false if there are not that many copies.
 fn flip(child: &Child, rights: &str, needle: &[u8], copy: usize) -> bool {
+    flip_byte(child, rights, needle, needle.len() - 1, copy)
+}
+
+/// Like [`flip`], for the byte at `index`.
+fn flip_byte(child: &Child, rights: &str, needle: &[u8], index: usize, copy: usize) -> bool {
     let process = format!("/proc/{}", child.id());
     let memory = File::options()
         .read(true)
@@ -47,12 +53,11 @@ fn flip(child: &Child, rights: &str, needle: &[u8], copy: usize) -> bool {
         let mut bytes = vec![0; (end - start) as usize];
         if memory.read_exact_at(&mut bytes, start).is_ok() {
             places.extend(
-                memchr::memmem::find_iter(&bytes, needle)
-                    .map(|at| start + (at + needle.len() - 1) as u64),
+                memchr::memmem::find_iter(&bytes, needle).map(|at| start + (at + index) as u64),
             );
         }
     }
-    let flipped = [needle.last().unwrap() ^ 1];
+    let flipped = [needle[index] ^ 1];
     places
         .get(copy)
         .inspect(|place| memory.write_all_at(&flipped, **place).unwrap())
