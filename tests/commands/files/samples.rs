@@ -116,10 +116,14 @@ Total;;$957.50\n\nPrinted on 1 April 2030\n";
 
 #[test]
 fn a_footer_never_takes_records_with_it() {
-    let table = "payee,n,amount\na,1,5\nb,7,6\nTotal,,11\nc,2,4\n";
-    let (said, project) = explained("sample_subtotal", "sums.csv", table);
-    assert_has(&said, "`totals-row`");
-    assert_eq!(project.pasc("run").code, 1);
+    for table in [
+        "payee,n,amount\na,1,5\nb,7,6\nTotal,,11\nc,2,4\n",
+        "payee,amount\nTotal,15\na,5\nb,6\nc,4\n",
+    ] {
+        let (said, project) = explained("sample_subtotal", "sums.csv", table);
+        assert_has(&said, "`totals-row`");
+        assert_eq!(project.pasc("run").code, 1);
+    }
 
     let desk = Desk::new("sample_cut_off", "");
     desk.write("sample", "name,amount\nann,1\nbob,2\ncy");
@@ -146,12 +150,60 @@ pending,1.25,3 kg,18,2030-01-05 09:00-10:00,11-15-22
 }
 
 #[test]
+fn a_value_that_could_lose_its_sign_or_size_stays_text() {
+    let table = "booking,price,pesos\n7.50 DR,€2,$2.500\n3.00,$3,$800\n";
+    let (said, _) = explained("sample_signs", "rows.csv", table);
+    assert_has(&said, "`7.50 DR` in line 2 may have a mark of debit");
+    assert_has(&said, "`$3` in line 3 is not in `€`");
+    assert_has(&said, "`$2.500` in line 2 can be read in two ways");
+    assert!(!said.contains("--symbol"), "{said}");
+}
+
+#[test]
+fn a_header_that_no_value_confirms_is_reported() {
+    let warning = "line 1 may be a record";
+    assert_has(&explained("sample_words", "a.txt", "ash\nelm\n").0, warning);
+    let (said, _) = explained("sample_names", "a.txt", "height\n12\n");
+    assert!(!said.contains(warning), "{said}");
+}
+
+#[test]
 fn another_column_raises_a_doubt_but_never_settles_one() {
     let table = "booked;due;net;gross\n25/01/2030;02/03/2030;2,5;1.250\n";
     let fields = ["booked: Date", "due: text", "net: Decimal", "gross: text"];
     project("sample_neighbours", table, "", &fields);
     let table = "count,price\n4.000,\"7,25\"\n";
     project("sample_thousands", table, "", &["count: text"]);
+}
+
+#[test]
+fn a_column_may_mix_marks_if_each_value_is_clear() {
+    let table = "clear;unclear\n1,5;1,5\n2,000.25;2.5\n-0.75;1.250\n";
+    let (said, project) = explained("sample_mixed_marks", "joined.csv", table);
+    assert_has(&said, "`Row.clear` has both decimal marks");
+    assert_has(&said, "`Row.unclear` is `text`, because `1.250` in line 4");
+    assert_eq!(
+        project.must("run --output csv").out,
+        "clear,unclear\n1.5,\"1,5\"\n2000.25,2.5\n-0.75,1.250\n"
+    );
+}
+
+#[test]
+fn a_column_can_show_that_its_commas_separate_thousands() {
+    let table = r#"clear,no_zero,small,ungrouped
+"1,570","1,571","1,570","1,570"
+776,776,2,776
+"6,718","6,718","6,718",6718
+"#;
+    let (said, rows) = explained("sample_grouped", "counts.csv", table);
+    assert_has(&said, "`Row.clear` has commas between thousands");
+    assert_has(
+        &rows.must("run").out,
+        r#"{"clear": 1570, "no_zero": "1,571", "small": "1,570", "ungrouped": "1,570"}"#,
+    );
+    for doubtful in ["n;m\n1,570;1\n776;2\n", "n,m\n\"1,570\",\"1,5\"\n776,2\n"] {
+        project("sample_grouped_doubtful", doubtful, "", &["n: text"]);
+    }
 }
 
 #[test]

@@ -13,6 +13,11 @@ impl Parser<'_> {
         self.doubts.pop_front()
     }
 
+    /// Whether the last row so far looks like a line of totals.
+    pub fn ends_with_totals(&self) -> bool {
+        matches!(&self.source, Some(Source::Foreign(records)) if records.ends_with_totals())
+    }
+
     pub(super) fn doubt_unknown_type(&mut self) {
         if self.doubts.len() < MAX_WAITING_NO_HANDLER {
             let text = format!(
@@ -42,7 +47,9 @@ impl Parser<'_> {
                     .extend(self.present.wrong_checksum(name, u64::MAX));
             }
             let ends_inside_line = self.present.tally.borrow().ends_inside_line;
-            self.doubts.extend(records.doubts_at_end(ends_inside_line));
+            let starts_with_sum = self.rules[0].starts_with_sum();
+            self.doubts
+                .extend(records.doubts_at_end(ends_inside_line, starts_with_sum));
             if self.number == 0 && bytes > 0 {
                 self.notes.push(format!("note: {name} has no records"));
             }

@@ -156,9 +156,10 @@ impl Unreadable {
             Unreadable::NotNumber => {
                 "`--null TEXT` reads a text as a missing value, and `--symbol TEXT` allows a currency or unit"
             }
-            Unreadable::AmbiguousNumber | Unreadable::MixedMarks => {
+            Unreadable::AmbiguousNumber => {
                 "choose with `--decimal-mark point` or `--decimal-mark comma`"
             }
+            Unreadable::MixedMarks => "if both are right, add `--decimal-mark either`",
             Unreadable::OtherMark => "`--decimal-mark FIELD=MARK` sets the mark for one field",
             Unreadable::NotWhole => "declare the field as `Decimal` or `float`",
             Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit",
@@ -185,8 +186,11 @@ impl Unreadable {
                 "check `--date-format`; `--date-format FIELD=FORMAT` sets the format for one field"
             }
             Unreadable::TimeRange => "declare the field as `text`",
-            Unreadable::SkippedTime | Unreadable::RepeatedTime => {
+            Unreadable::SkippedTime => {
                 "choose with `--clock-change earlier` or `--clock-change later`"
+            }
+            Unreadable::RepeatedTime => {
+                "choose with `--clock-change earlier` or `--clock-change later`; neither tells the two passes of that hour apart, so a file with both needs offsets"
             }
             Unreadable::NoZone => return None,
         })

@@ -64,6 +64,9 @@ pub struct Sample {
     /// The lines above a header that a run finds by itself.
     pub title_lines: u64,
     pub notes: Vec<String>,
+    /// If so, nothing tells a header from a record.
+    has_only_words: bool,
+    ends_with_totals: bool,
     /// The first of each cause.
     doubts: BTreeMap<Cause, String>,
 }
@@ -87,7 +90,7 @@ impl Request<'_> {
             }
         }
         let mut sample = self.fit(&contents, &args)?;
-        if given.footer.is_none() && sample.doubts.contains_key(&Cause::TotalsRow) {
+        if given.footer.is_none() && sample.ends_with_totals {
             sample = self.without_totals(&contents, &args).unwrap_or(sample);
         }
         sample.explain(&detected, given);
@@ -138,6 +141,8 @@ impl Request<'_> {
             records: 0,
             title_lines: 0,
             notes: Vec::new(),
+            has_only_words: declarations.has_only_words(),
+            ends_with_totals: false,
             doubts: BTreeMap::new(),
         };
         let unhandled = self.check_file(&plan, &mut sample)?;
@@ -179,6 +184,7 @@ impl Request<'_> {
             }
             progress.step();
         }
+        sample.ends_with_totals = parser.ends_with_totals();
         let remarks = parser.remarks();
         sample.notes = remarks.lines;
         Ok(remarks.unhandled)
@@ -220,6 +226,10 @@ impl Sample {
         let args = &self.options.recorded.files;
         if detected.lacks_header {
             self.notes.push("note: the table seems to have no header, so its fields are numbered; if it has one, delete the project and create it again with `--skip-lines COUNT`, the number of lines above that header".to_owned());
+        }
+        if detected.has_found_header && self.has_only_words {
+            let line = detected.title_lines + 1;
+            self.notes.push(format!("warning: all columns are text, so line {line} may be a record instead of the header; if it is, delete the project and create it again with `--no-header` or `--layout lines`"));
         }
         if let (None, Some(footer)) = (&given.footer, &args.footer) {
             self.notes.push(format!("note: the lines from {} on seem to be totals or remarks, so the job leaves them out; see `footer` in pasc.toml", cited(footer)));
