@@ -60,7 +60,7 @@ impl Adopter {
         self.0.upgrade().ok_or_else(stopped)
     }
 
-    /// Fails unless a copy of this size fits on the disk. A peer has the data, so files that were set aside may go.
+    /// Fails unless a copy of this size fits on the disk. A peer has the data, so damaged files that were set aside may go.
     pub(crate) fn check_room(&self, bytes: u64) -> io::Result<()> {
         let shared = self.shared()?;
         loop {

@@ -377,7 +377,7 @@ impl Journal {
         self.is_syncing() || self.next_repair.is_some()
     }
 
-    /// Says that the node has all its data, so files that it has set aside may go if room is lacking.
+    /// Says that the node has all its data, so damaged files that it has set aside may go if room is lacking.
     pub(crate) fn allow_deleting_aside(&self) {
         self.disk
             .iter()

@@ -79,7 +79,7 @@ pub(crate) struct Needs {
 
 pub(super) struct Shared {
     pub(super) needs: Needs,
-    /// Set when the disk is full and the node has caught up, so it no longer needs the files it set aside.
+    /// Set when the disk is full and the node has caught up, so it no longer needs the damaged files it set aside.
     pub(super) may_delete_aside: AtomicBool,
     /// The directories that were set aside, as the job has last found them, and whether it should look again.
     set_aside: Mutex<Vec<SetAside>>,
@@ -370,8 +370,11 @@ impl Worker {
     fn set_files_aside(&mut self) -> io::Result<()> {
         self.compactor.wait()?;
         let _no_adoption = self.shared.lock_snapshots();
-        let text = match aside::keep(self.shared.files(), Reason::Diverged) {
+        let keep = || aside::keep(self.shared.files(), Reason::Diverged);
+        let text = match self.shared.needs.volume.room.insist("", keep) {
             Ok(aside) => format!("the old files are kept in {}", aside.display()),
+            // The batch would replace what may be the only copy of a write.
+            Err(error) if crate::error::is_full(&error) => return Err(error),
             Err(error) => format!("cannot keep the old files: {error}"),
         };
         self.shared.needs.logbook.write(Level::Warning, &text);
@@ -419,9 +422,9 @@ impl Shared {
         *self.lock_list() = all;
     }
 
-    /// Makes room at the cost of files that were set aside. Returns whether there were any.
+    /// Makes room at the cost of damaged files that were set aside. Returns whether there were any.
     pub(super) fn delete_aside(&self) -> bool {
-        let Ok(Some(path)) = aside::delete_oldest(self.files()) else {
+        let Ok(Some(path)) = aside::delete_oldest_damaged(self.files()) else {
             return false;
         };
         self.needs.logbook.write(

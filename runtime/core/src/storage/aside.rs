@@ -176,14 +176,10 @@ fn delete(aside: &Files) -> io::Result<bool> {
     Ok(!names.is_empty())
 }
 
-/// Deletes the oldest directory that the node itself has set aside, and returns its path.
-pub(crate) fn delete_oldest(files: &Files) -> io::Result<Option<PathBuf>> {
-    for (_, path) in [
-        existing(files, Reason::Damaged)?,
-        existing(files, Reason::Diverged)?,
-    ]
-    .concat()
-    {
+/// Deletes the oldest directory of damaged files, and returns its path. The files of another history are left to the operator, because
+/// no peer can replace their writes.
+pub(crate) fn delete_oldest_damaged(files: &Files) -> io::Result<Option<PathBuf>> {
+    for (_, path) in existing(files, Reason::Damaged)? {
         if delete(&files.at(&path))? {
             return Ok(Some(path));
         }

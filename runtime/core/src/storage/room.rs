@@ -172,7 +172,7 @@ impl Room {
     }
 
     /// Repeats a write to the file `name` while the disk is full.
-    pub(super) fn insist<T>(
+    pub(crate) fn insist<T>(
         &self,
         name: &str,
         mut write: impl FnMut() -> io::Result<T>,

@@ -56,6 +56,25 @@ fn the_log_is_merged_although_another_program_has_taken_all_free_space() {
 }
 
 #[test]
+fn a_copy_that_lacks_room_deletes_damaged_files_but_no_other_history() {
+    let (rig, launch) = (Rig::filled(1), Launch::new());
+    let aside = |name: &str| rig.files().at(name.as_ref());
+    for name in ["n1.damaged-1", "n1.diverged-1"] {
+        aside(name).create_directory().unwrap();
+        let snapshot = &rig.contents()["snapshot-data"];
+        aside(name).replace("snapshot-data", snapshot).unwrap();
+    }
+    let mut source = Rig::filled(1).start(&launch).unwrap();
+    assert!(source.send(1, "Add", &[200, 60_000]));
+    let mut node = rig.start(&launch).unwrap();
+    node.wires.offer = source.offer(false);
+    lock(&rig.0).disk.set_free_bytes(Some(0));
+    assert!(node.send(1, "Pull", &[]) && node.run(500_000));
+    assert!(aside("n1.damaged-1").read("snapshot-data").is_err());
+    assert!(aside("n1.diverged-1").read("snapshot-data").is_ok());
+}
+
+#[test]
 fn the_memory_of_small_values_serves_large_ones_at_once() {
     let (rig, mut launch) = (Rig::filled(1), Launch::new());
     let options = &mut launch.residents[0].origin.options;
