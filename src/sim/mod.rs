@@ -1,6 +1,6 @@
 //! `pasc sim`: runs a cluster, or a program as a service, for many seeds and reports the checks that fail.
 //!
-//! Exits 1 if one failed, and 6 if a run reached a limit before there was a verdict.
+//! Exits 1 if one failed or a version of `--upgrade` never took over, and 6 if a run reached a limit before there was a verdict.
 
 mod counts;
 mod generated;
@@ -166,6 +166,11 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         _ => None,
     };
     let next = |seed| shrunk.unwrap_or_else(|| next(&command(args, path, seed), seed));
+    let untested = service::untested(&cluster);
+    if code(&report) == Code::Done && !untested.is_empty() {
+        say(report::Verdict::Fail.line(&untested.join("\n      ")));
+        return Ok(Code::Found);
+    }
     say(report::verdict(&report, next));
     Ok(code(&report))
 }

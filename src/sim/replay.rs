@@ -210,6 +210,10 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     check_names(&replay.expect, &story).map_err(|error| Failed::in_file(path, error))?;
     let outcome = show(&cluster, args, (&replay.schedule, &story), settings)?;
     super::service::warn(&cluster);
+    // The story says what must happen, and that may be a deploy that fails.
+    for text in super::service::untested(&cluster) {
+        say(format!("warning: {text}"));
+    }
     if !outcome.violations.is_empty() {
         say(wrong(&outcome).trim_end());
     }

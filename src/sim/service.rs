@@ -377,6 +377,11 @@ fn read_calls(trace: &Path, program: &Program, own: &str) -> Result<(Vec<Vec<u8>
     }
 }
 
+/// A sentence for each version of `--upgrade` that has not taken over in any run.
+pub(super) fn untested(cluster: &Cluster) -> Vec<String> {
+    cluster.service.iter().flat_map(Service::untested).collect()
+}
+
 /// Reports what the runs have shown about the program.
 pub(super) fn warn(cluster: &Cluster) {
     for text in cluster.service.iter().flat_map(Service::warnings) {

@@ -134,7 +134,7 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
         (COUNTER.replace("+= m.by", "= -m.by"), 1, "total = -1\n"),
         (
             converting("on upgrade { total /= more }"),
-            0,
+            1,
             "`on upgrade` fails at new.pasc:10",
         ),
         (
@@ -176,7 +176,9 @@ fn a_deploy_that_a_fault_aborts_is_not_blamed_on_the_program() {
     let warning = format!(
         "a deploy of {new} was aborted, and {old} stayed active: bank2: it stopped answering"
     );
-    expect(&pasc(&Vec::from_iter(command.split(' '))), 0, &warning);
+    let ran = pasc(&Vec::from_iter(command.split(' ')));
+    expect(&ran, 1, &warning);
+    expect(&ran, 1, "did not take over in any run");
 }
 
 #[test]

@@ -26,6 +26,11 @@ impl Remarks {
 impl Service {
     /// A sentence for each remark of the runs so far.
     pub fn warnings(&self) -> Vec<String> {
+        lock(&self.remarks.texts).iter().cloned().collect()
+    }
+
+    /// A sentence for each of the user's versions that no run has tested so far.
+    pub fn untested(&self) -> Vec<String> {
         let unused = (1..=self.upgrades).filter(|it| !lock(&self.remarks.tested).contains(it));
         let unused = unused.map(|it| {
             format!(
@@ -33,10 +38,6 @@ impl Service {
                 self.versions[it].name
             )
         });
-        lock(&self.remarks.texts)
-            .iter()
-            .cloned()
-            .chain(unused)
-            .collect()
+        unused.collect()
     }
 }
