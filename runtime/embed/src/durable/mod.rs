@@ -118,8 +118,10 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     /// Waits for the next event. The changes that led to it are on disk. Each event goes to only one caller, and dropping
     /// the future loses none.
     ///
-    /// If the event is a letter, the next call on the same clone acknowledges it, and so does closing or dropping that clone.
-    /// After a crash, or a panic of the task that owns the clone, the letter comes again. To decide for yourself, use [`keep`](Self::keep).
+    /// If the event may be a letter, call [`keep`](Self::keep) at once, and [`acknowledge`](Self::acknowledge) when the work is done.
+    ///
+    /// Without `keep`, the next call on the same clone acknowledges the letter, and so does closing or dropping that clone. An early
+    /// return or a cancelled task then loses the letter. It comes again only after a crash, or a panic of the task that owns the clone.
     pub async fn next_event(&self) -> Result<Event<Reply>, Error> {
         let exchange = self.link.exchange();
         let frame = exchange.next_event(self.link.reader).await?;
