@@ -144,6 +144,27 @@ def moving(hosts):
         moved.kill()
 
 
+def moving_back(hosts: Hosts) -> None:
+    """Member 3 returns to its first address without `pasc members`. An empty process at that address does not pass for it."""
+    with serving(hosts.first(3)) as (first, second, third):
+        add(first)
+        wait_until_caught_up([first, second, third])
+        moved = relocate(hosts, third, 4, [1, 2, 4], own_id=3)
+        first.pasc("members", CLUSTER, "add", 3, hosts.place(4), "--wait=120s")
+        wait_until_caught_up([first, second, moved])
+        moved.stop()
+        third.start()
+        await_log(first, "n3 has moved away from this address")
+        third.stop()
+        third.wipe()
+        relocate(hosts, moved, 3, [1, 2, 3], own_id=3)
+        wait_until_caught_up([first, second, third])
+        await_log(first, f"n3 has moved back from {hosts.place(4)} to {hosts.place(3)}")
+        first.pasc("members", CLUSTER, "add", 3, hosts.place(3), "--wait=120s")
+        second.stop()
+        assert add(third) == 2
+
+
 def mistyped(hosts):
     """A service grows from one member, and the operator gives wrong addresses: for a new id, a running member and a stopped one."""
     with serving(hosts.first(1)) as (first,):
@@ -471,7 +492,7 @@ def upgrade(hosts):
 
 
 def main():
-    addresses = (moving, moving_by_lists, mistyped, staging, released_addresses)
+    addresses = (moving, moving_back, moving_by_lists, mistyped, staging, released_addresses)
     every = (wrong_id, *addresses, last_holder, unequal_disks, outvoted, split_history, half_lost, replacements, upgrade)
     scenarios = {scenario.__name__: scenario for scenario in every}
     parser = argument_parser(__doc__)

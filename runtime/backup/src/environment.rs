@@ -6,6 +6,7 @@ use pasc_cluster::{Plan, remote};
 use pasc_console::report::say;
 use pasc_console::unfinished::Unfinished;
 use pasc_core::identity::Identity;
+use pasc_core::roles::Placement;
 use pasc_core::storage::files::{Files, found, parent};
 use pasc_core::system::{Access, File, Metadata, System};
 use pasc_node::backup::{IDENTITY_TARGET, TARGET};
@@ -47,6 +48,11 @@ pub trait Environment {
     }
 
     fn warn(&self, _text: &str) {}
+
+    /// Where a node says that its cluster keeps the data, if its programs say so.
+    fn placement(&self, _plan: &Plan, _node: usize) -> io::Result<Option<Placement>> {
+        Ok(None)
+    }
 
     /// What a node sends for a backup, after it has had this long to catch up.
     fn request_backup(&self, plan: &Plan, node: usize, wait: Duration)
@@ -201,6 +207,15 @@ impl Environment for ThisMachine {
 
     fn warn(&self, text: &str) {
         say(format!("warning: {text}"));
+    }
+
+    fn placement(&self, plan: &Plan, node: usize) -> io::Result<Option<Placement>> {
+        let endpoint = plan
+            .endpoint(node)
+            .map_err(|failed| io::Error::other(failed.text))?;
+        let mut status = remote::status(&endpoint)?;
+        let placement = status.get_mut("placement").map(serde_json::Value::take);
+        Ok(placement.map(serde_json::from_value).transpose()?)
     }
 
     fn request_backup(

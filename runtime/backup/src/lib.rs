@@ -22,6 +22,7 @@ mod load;
 #[doc(hidden)]
 pub mod owner;
 mod pending;
+mod placements;
 mod released;
 mod restore;
 mod stored;

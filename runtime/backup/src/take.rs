@@ -4,6 +4,7 @@ use crate::archive::Archive;
 use crate::earlier::{Kept, keep_if_needed};
 use crate::environment::{Environment, NewFile, ThisMachine};
 use crate::load::{Figures, check, is_subset, kinds_on};
+use crate::placements::Placements;
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
@@ -33,6 +34,7 @@ struct Output<'e> {
     environment: &'e dyn Environment,
     new: NewFile,
     parts: Vec<Part>,
+    placements: Placements,
     /// Unlike the errors of a node, this one ends the backup.
     error: Option<io::Error>,
     unsynced_bytes: usize,
@@ -76,6 +78,7 @@ impl Take<'_> {
             environment,
             new: environment.create(path).map_err(failed)?,
             parts: Vec::new(),
+            placements: Placements::default(),
             error: None,
             unsynced_bytes: 0,
             has_offer: false,
@@ -124,6 +127,13 @@ impl Take<'_> {
         let names = &plan.members.nodes;
         let asked = || (0..names.len()).filter(|node| self.node.is_none_or(|only| only == *node));
         for node in asked() {
+            if output.lacks(plan, node) {
+                output.ask_for_placement(plan, node);
+            }
+            if self.node.is_some() && output.placements.excludes(plan, node) {
+                let name = &names[node];
+                return Err(plan.error(format!("{name} has left the cluster; ask another node")));
+            }
             if output.lacks(plan, node)
                 && let Err(error) = self.fetch(node, false, output)
             {
@@ -147,6 +157,10 @@ impl Take<'_> {
                 let _ = self.fetch(*node, true, output);
             }
         }
+        let uncovered = output.placements.gaps(plan, &output.parts);
+        if self.node.is_none() {
+            gaps.extend(uncovered.iter().cloned());
+        }
         if !gaps.is_empty() && (!self.forces || output.parts.is_empty()) {
             return Err(self.refusal(&gaps, output.has_offer));
         }
@@ -158,6 +172,10 @@ impl Take<'_> {
         let unasked: Vec<_> = unasked.map(|node| names[node].as_str()).collect();
         if !unasked.is_empty() {
             gaps.push(format!("it lacks the data of {}", unasked.join(", ")));
+        }
+        // Whoever names one node asks for only a share.
+        if self.node.is_some() {
+            gaps.extend(uncovered);
         }
         Ok(gaps)
     }
@@ -194,10 +212,15 @@ impl Take<'_> {
             return Err(io::Error::other(text));
         }
         output.has_offer = true;
-        match &part.verdict.problem {
-            Some(problem) if !forces => Err(io::Error::other(problem.clone())),
-            _ => output.add(part, &mut input),
+        if !forces && let Some(problem) = part.verdict.problem {
+            return Err(io::Error::other(problem));
         }
+        let is_replica = part.verdict.is_replica;
+        output.add(part, &mut input)?;
+        if !is_replica {
+            output.ask_for_placement(self.plan, node);
+        }
+        Ok(())
     }
 }
 
@@ -208,7 +231,15 @@ impl Output<'_> {
         let covers = |part: &Part| {
             part.node == *name || part.verdict.is_replica && is_subset(&kinds, &part.kinds)
         };
-        !kinds.is_empty() && self.error.is_none() && !self.parts.iter().any(covers)
+        !kinds.is_empty()
+            && self.error.is_none()
+            && !self.parts.iter().any(covers)
+            && !self.placements.excludes(plan, node)
+    }
+
+    fn ask_for_placement(&mut self, plan: &Plan, node: usize) {
+        let answer = self.environment.placement(plan, node);
+        self.placements.add(&plan.members.nodes[node], answer);
     }
 
     /// Appends a part, or nothing if the node breaks off.

@@ -74,6 +74,10 @@ impl Claims {
         self.answers.insert(other.node.clone(), answer);
     }
 
+    pub(crate) fn forget_answer(&mut self, node: &str) {
+        self.answers.remove(node);
+    }
+
     /// Whether a node's latest answer has come from this address.
     pub(crate) fn has_answered(&self, node: &str, place: &str) -> bool {
         self.answers

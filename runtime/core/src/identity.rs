@@ -251,6 +251,11 @@ impl Identity {
         self.met.contains_key(node)
     }
 
+    /// Whether another node still has the directory with which this one has met it last.
+    pub(crate) fn knows_directory(&self, other: &Identity) -> bool {
+        self.met.get(&other.node) == Some(&other.token)
+    }
+
     pub(crate) fn knows_peers(&self) -> bool {
         !self.met.is_empty()
     }

@@ -31,6 +31,7 @@ pub mod options;
 pub mod processes;
 pub mod recovery;
 pub mod refusal;
+mod refusers;
 mod rivals;
 pub mod roles;
 pub mod routes;

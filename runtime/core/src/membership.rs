@@ -18,8 +18,9 @@ use crate::claims::{CLAIM_LIFETIME, Claims};
 use crate::identity::{DiskState, Identity, RollCall, Standing};
 use crate::logbook::Logbook;
 use crate::refusal::Refusal;
+use crate::refusers::{Refuser, Refusers};
 use crate::rivals::{Rivals, claims, is_established};
-use crate::roles::{MemberReport, Role, Room, Rooms};
+use crate::roles::{MemberReport, Placement, Role, Room, Rooms};
 use crate::settings::Settings;
 use crate::storage::notes::{IDENTITY, Notes};
 use crate::system::Level;
@@ -62,7 +63,11 @@ pub struct Membership {
     /// The uptime at which this node first knew the tokens of a majority.
     majority_since: Option<u64>,
     refusals: u64,
+    refusers: Refusers,
+    /// For each member that this node seeks at an address which it has left: that address.
+    former_places: BTreeMap<String, String>,
     report: Option<MemberReport>,
+    placement: Option<Placement>,
     /// Whether its processes, of which none votes, have said that they have never had data.
     awaits_data: bool,
     /// The uptime at the start, if the node listens before it founds a cluster.
@@ -138,7 +143,10 @@ impl Membership {
             rooms: Rooms::default(),
             bootstraps: settings.bootstrap,
             is_announced: false,
+            refusers: Refusers::default(),
+            former_places: BTreeMap::new(),
             report: None,
+            placement: None,
             awaits_data: false,
             listens_since: settings.has_addresses.then(|| system.uptime()),
             claimant: None,
@@ -231,7 +239,20 @@ impl Membership {
         }
         let own = self.identity.get()?;
         if let Err(why) = own.check_callee(other, wanted) {
+            let refuser = Refuser {
+                why: why.clone(),
+                is_namesake: other.node == wanted && other.cluster == own.cluster,
+                uptime: self.system.uptime(),
+            };
+            self.refusers.add(wanted, refuser);
             return Ok(Err(why));
+        }
+        self.refusers.remove(wanted);
+        let is_former = self.former_places.get(wanted).is_some_and(|it| it == place);
+        if is_former && !own.knows_directory(other) {
+            return Ok(Err(Refusal::FormerAddress {
+                node: other.node.clone(),
+            }));
         }
         self.claims.note_answer(other, place);
         if let Err(why) = call_roll(&mut self.roll_call, own, other) {
@@ -257,6 +278,21 @@ impl Membership {
     /// Whether a node's latest answer has come from this address. A link can be up without any answer, for the sake of earlier releases.
     pub(crate) fn has_answered(&self, node: &str, place: &str) -> bool {
         self.claims.has_answered(node, place)
+    }
+
+    /// Prepares to seek a member at an address that it has left. Only a new answer counts there, and only from the directory that the
+    /// member had last, because its old machine may have started again with an empty one.
+    pub(crate) fn seek_at_former(&mut self, node: &str, place: &str) {
+        self.claims.forget_answer(node);
+        self.former_places.insert(node.to_owned(), place.to_owned());
+    }
+
+    pub(crate) fn end_seeking(&mut self, node: &str) {
+        self.former_places.remove(node);
+    }
+
+    pub(crate) fn refusers(&self) -> &Refusers {
+        &self.refusers
     }
 
     /// Why this process must ignore all other nodes: a member knows another one under its name.
@@ -556,6 +592,16 @@ impl Membership {
     /// Whether a node has left, or has not joined yet.
     pub fn is_outside(&self, node: &str) -> bool {
         self.role_of(node) == Some(Role::Outside)
+            || self.placement().is_some_and(|it| it.left.contains(node))
+    }
+
+    pub(crate) fn note_placement(&mut self, placement: Placement) {
+        self.placement = Some(placement);
+    }
+
+    /// As of the last [`Core::observe`](crate::node::Core::observe).
+    pub fn placement(&self) -> Option<&Placement> {
+        self.placement.as_ref()
     }
 
     /// The same, or the node is so long gone that even the settings lack it.
@@ -574,6 +620,9 @@ impl Membership {
 
     /// All nodes that have a role. `None` until this node has learned them from its cluster.
     pub fn roles(&self) -> Option<Vec<(&str, Role)>> {
+        if self.report.is_none() {
+            return self.placement().map(Placement::roles);
+        }
         let report = self.report.as_ref().filter(|it| !it.is_empty)?;
         let lists = [
             &report.voters,

@@ -65,6 +65,11 @@ pub enum Refusal {
     Claimed { claimant: String },
     #[error("this empty node does not list it")]
     Unlisted,
+    #[error(
+        "{node} has moved away from this address, and the process here has another directory. \
+         Stop that process, or use `pasc members … add` if it is the member"
+    )]
+    FormerAddress { node: String },
     /// Usually the node has just started, and its next attempt succeeds.
     #[error(
         "it calls as {node}, but nothing answers at the address of {node}. \

@@ -24,6 +24,8 @@ pub(crate) struct MemberReport {
 pub enum Role {
     Voter,
     Observer,
+    /// It keeps data by a [`Placement`].
+    Owner,
     /// It has left, or has not joined yet.
     Outside,
 }
@@ -39,6 +41,32 @@ impl MemberReport {
             let is_known = is_added || self.listed.contains(node) || self.former.contains(node);
             is_known.then_some(Role::Outside)
         }
+    }
+}
+
+/// Where a program without voters keeps its data, as it has said in `PascPlacement`.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct Placement {
+    /// The nodes that keep data.
+    pub owners: BTreeSet<String>,
+    /// The nodes that once did.
+    pub left: BTreeSet<String>,
+    /// How many owners each part of the data has.
+    pub copies: u64,
+    /// Why some data may lack a copy, so that no node can be spared. Empty if nothing does.
+    pub shortfall: String,
+}
+
+impl Placement {
+    pub(crate) fn roles(&self) -> Vec<(&str, Role)> {
+        let owners = self.owners.iter().map(|it| (it.as_str(), Role::Owner));
+        let left = self.left.iter().map(|it| (it.as_str(), Role::Outside));
+        owners.chain(left).collect()
+    }
+
+    /// Whether both give each node the same data.
+    pub fn divides_like(&self, other: &Placement) -> bool {
+        self.owners == other.owners && self.copies == other.copies
     }
 }
 

@@ -12,7 +12,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, print};
 use pasc_console::report::say;
 use pasc_host::Span;
-use readiness::{Readiness, State};
+use readiness::{Readiness, State, shortfall};
 use repetitions::Said;
 use serde_json::{Map, Value as Json, json};
 use std::collections::HashMap;
@@ -32,7 +32,7 @@ pub(crate) struct StatusArgs {
     /// Print all details that the nodes report, as a JSON array
     #[arg(long)]
     json: bool,
-    /// Exit 0 only if all members are ready, and otherwise 1
+    /// Exit 0 only if all members are ready and all data has its copies, and otherwise 1
     #[arg(long)]
     ready: bool,
     /// Wait up to this long for all members to be ready
@@ -298,13 +298,25 @@ fn warnings(status: &Json, said: &mut Said) -> Vec<String> {
             bytes.div_ceil(1 << 20)
         ))
     });
+    // The problems of a member that is not ready say enough.
+    let missing_copies = if status["ready"] == false && is_owner(status) {
+        None
+    } else {
+        shortfall(status).map(|text| format!("reports missing copies: {text}"))
+    };
     refusals
+        .chain(missing_copies)
         .chain(tls_problems)
         .chain(certificates)
         .chain(warnings)
         .map(|line| said.shorten(&line))
         .chain(set_aside)
         .collect()
+}
+
+fn is_owner(status: &Json) -> bool {
+    let owners = status["placement"]["owners"].as_array();
+    owners.is_some_and(|owners| owners.contains(&status["node"]))
 }
 
 /// What the program tells of itself: the fields of all objects in a process's status, without the texts that follow the table.

@@ -23,7 +23,11 @@ pub(super) enum State {
 }
 
 /// The state of each member. Nodes that have left, or have not joined yet, are no members.
-pub(super) struct Readiness(Vec<(String, State)>);
+pub(super) struct Readiness {
+    members: Vec<(String, State)>,
+    /// Whether any node says that some data lacks a copy.
+    lacks_copies: bool,
+}
 
 impl Readiness {
     pub(super) fn of(entries: &[Entry]) -> Readiness {
@@ -34,21 +38,26 @@ impl Readiness {
             .filter(|entry| !entry.is_outside() || is_rival(entry, model));
         let members = Vec::from_iter(members);
         let state = |member: &&Entry| (member.node.clone(), state_of(member, &members, model));
-        Readiness(members.iter().map(state).collect())
+        let mut statuses = entries.iter().filter_map(own_status);
+        Readiness {
+            members: members.iter().map(state).collect(),
+            lacks_copies: statuses.any(|status| shortfall(status).is_some()),
+        }
     }
 
     pub(super) fn state(&self, node: &str) -> Option<&State> {
-        let found = self.0.iter().find(|(name, _)| name == node);
+        let found = self.members.iter().find(|(name, _)| name == node);
         found.map(|(_, state)| state)
     }
 
     pub(super) fn are_all_ready(&self) -> bool {
-        !self.0.is_empty() && self.count(|state| *state == State::Ready) == self.0.len()
+        let ready = self.count(|state| *state == State::Ready);
+        ready > 0 && ready == self.members.len() && !self.lacks_copies
     }
 
     /// One line on whether the cluster serves.
     pub(super) fn summary(&self) -> String {
-        let all = self.0.len();
+        let all = self.members.len();
         let ready = self.count(|state| *state == State::Ready);
         let not_ready = self.count(|state| *state == State::NotReady);
         let is_split = |state: &State| matches!(state, State::OtherIdentity(_) | State::Refused(_));
@@ -67,11 +76,19 @@ impl Readiness {
             0 => String::new(),
             count => format!(", {count} unknown"),
         };
-        format!("{verdict}: {ready} of {all} {members} ready{unknown}")
+        let copies = if self.lacks_copies && ready == all {
+            ", but some data lacks copies"
+        } else {
+            ""
+        };
+        format!("{verdict}: {ready} of {all} {members} ready{unknown}{copies}")
     }
 
     fn count(&self, is_counted: impl Fn(&State) -> bool) -> usize {
-        self.0.iter().filter(|(_, state)| is_counted(state)).count()
+        self.members
+            .iter()
+            .filter(|(_, state)| is_counted(state))
+            .count()
     }
 }
 
@@ -79,6 +96,12 @@ impl Readiness {
 fn own_status(entry: &Entry) -> Option<&Json> {
     let status = entry.answer.as_ref().ok()?;
     (status["node"] == entry.node.as_str() && !entry.is_stranger).then_some(status)
+}
+
+/// Why some data lacks a copy, according to this node.
+pub(super) fn shortfall(status: &Json) -> Option<&str> {
+    let text = status["placement"]["shortfall"].as_str();
+    text.filter(|text| !text.is_empty())
 }
 
 fn identity(entry: &Entry) -> Option<&str> {
@@ -112,7 +135,10 @@ fn differs(entry: &Entry, model: &Entry) -> bool {
 fn is_rival(entry: &Entry, model: Option<&Entry>) -> bool {
     let lists_itself = own_status(entry).is_some_and(|status| {
         let mut members = status["members"].as_array().into_iter().flatten();
-        members.any(|member| member["node"] == status["node"] && member["role"] == "voter")
+        members.any(|member| {
+            member["node"] == status["node"]
+                && matches!(member["role"].as_str(), Some("voter" | "owner"))
+        })
     });
     lists_itself && model.is_some_and(|model| differs(entry, model))
 }
@@ -186,6 +212,16 @@ mod tests {
         assert_eq!(
             readiness(|_, first| first["links"] = refusal).summary(),
             "the members do not form one cluster: 2 of 3 members ready"
+        );
+    }
+
+    #[test]
+    fn ready_members_are_not_enough_while_copies_are_missing() {
+        let with = |text| readiness(|_, first| first["placement"] = json!({ "shortfall": text }));
+        assert!(with("").are_all_ready() && !with("copying").are_all_ready());
+        assert_eq!(
+            with("copying").summary(),
+            "the cluster serves: 3 of 3 members ready, but some data lacks copies"
         );
     }
 

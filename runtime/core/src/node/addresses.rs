@@ -3,7 +3,8 @@
 //! `pasc members add` stores a line with the member's node, its address and its processes. The line may end in *marks*:
 //!
 //! - `n3/was/HASH` names an address that the member has left. The settings win over the stored address, unless they still have such an
-//!   address. So an old `--members` does not undo a move, and a new one still takes effect.
+//!   address. So an old `--members` does not undo a move, and a new one still takes effect. While the member is silent at the stored
+//!   address, the node looks for it at the former one from time to time, and stays there if the member has moved back.
 //! - `n3/in/TOKEN` says that a restored cluster with this founder has stored the line. A restored cluster ignores the lines that came with
 //!   its backup, because they lead to the machines of the old cluster.
 //!
@@ -23,6 +24,8 @@ use std::collections::BTreeMap;
 const TRIAL: u64 = 3_000_000;
 /// It then waits this long before it tries the same again, so that a member can return to its usual address meanwhile.
 const PAUSE: u64 = 2_000_000;
+/// How long a member must be silent at its stored address before a node tries the former address in its settings.
+const SILENCE: u64 = 10_000_000;
 /// How many former addresses a line passes on to the next.
 const MAX_FORMER: usize = 16;
 
@@ -36,6 +39,15 @@ pub(super) struct Known {
     stored: Option<Stored>,
     /// The address that was tried last, and the uptime at which that began.
     trial: Option<(String, u64)>,
+    whereabouts: Whereabouts,
+}
+
+/// Where a member is thought to be, if the settings have an address that it has left. The times are uptimes.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Whereabouts {
+    Moved { heard: u64 },
+    SoughtAtFormer { since: u64 },
+    Back,
 }
 
 #[derive(PartialEq, Eq)]
@@ -75,11 +87,13 @@ impl Core {
         };
         let node = peer.name.clone();
         let link = self.find_link(node.as_bytes());
+        let now = self.system.uptime();
         let known = self.addresses.entry(node.clone()).or_insert_with(|| Known {
             peer,
             listed: link.and_then(|link| driver.place(link)),
             stored: None,
             trial: None,
+            whereabouts: Whereabouts::Moved { heard: now },
         });
         match *request {
             Request::Stored { .. } => {
@@ -90,10 +104,10 @@ impl Core {
                 if known.stored != stored {
                     known.stored = stored;
                     known.trial = None;
+                    known.whereabouts = Whereabouts::Moved { heard: now };
                 }
             }
             Request::Seek { tries, .. } => {
-                let now = self.system.uptime();
                 let is_due = known.trial.as_ref().is_none_or(|(tried, since)| {
                     now >= since + if tried == place { TRIAL + PAUSE } else { TRIAL }
                 });
@@ -117,23 +131,18 @@ impl Core {
     }
 
     fn follow_address(&mut self, driver: &mut impl Driver, node: &str) -> Result<(), Damaged> {
+        self.follow_whereabouts(driver, node)?;
         let known = &self.addresses[node];
         let now = self.system.uptime();
         let trial = known.trial.as_ref();
         let running = trial.filter(|(_, since)| now < since + TRIAL);
-        let expected = self.expected_place(known)?;
+        let expected = match known.whereabouts {
+            Whereabouts::Moved { .. } => self.expected_place(known)?,
+            Whereabouts::SoughtAtFormer { .. } | Whereabouts::Back => known.listed.as_deref(),
+        };
         let Some(wanted) = running.map(|(place, _)| place.as_str()).or(expected) else {
             return Ok(());
         };
-        if let Some(listed) = known.listed.as_deref()
-            && let Some(stored) = expected.filter(|expected| *expected != listed)
-        {
-            let text = format!(
-                "{node} has moved from {listed} to {stored}, so this node ignores the address in its `--members`. \
-                 Correct that list before the next start. To move {node} back, use `pasc members … add`"
-            );
-            self.log.remind(Level::Warning, &text);
-        }
         let link = self.find_link(node.as_bytes());
         let stays = self.found_place(driver, node).is_some_and(|found| {
             self.is_voter(known) || trial.is_some_and(|(tried, _)| *tried == found)
@@ -143,6 +152,61 @@ impl Core {
         }
         let (peer, wanted) = (known.peer.clone(), wanted.to_owned());
         self.link_peer(driver, peer, &wanted)
+    }
+
+    /// Decides between the stored address of a member and the former one in the settings.
+    fn follow_whereabouts(&mut self, driver: &impl Driver, node: &str) -> Result<(), Damaged> {
+        let known = &self.addresses[node];
+        let now = self.system.uptime();
+        let mut next = Whereabouts::Moved { heard: now };
+        if let Some(listed) = known.listed.as_deref()
+            && let Some(stored) = self.expected_place(known)?.filter(|it| *it != listed)
+        {
+            next = self.next_whereabouts(driver, known, listed);
+            let text = if next == Whereabouts::Back {
+                format!(
+                    "{node} has moved back from {stored} to {listed}. Store that address with `pasc members … add`"
+                )
+            } else {
+                format!(
+                    "{node} has moved from {listed} to {stored}, so this node prefers that address to the one in its `--members`. \
+                     Correct that list before the next start"
+                )
+            };
+            self.log.remind(Level::Warning, &text);
+            if matches!(next, Whereabouts::SoughtAtFormer { .. }) && next != known.whereabouts {
+                self.membership.seek_at_former(node, listed);
+            }
+        }
+        if !matches!(next, Whereabouts::SoughtAtFormer { .. }) {
+            self.membership.end_seeking(node);
+        }
+        if let Some(known) = self.addresses.get_mut(node) {
+            known.whereabouts = next;
+        }
+        Ok(())
+    }
+
+    fn next_whereabouts(&self, driver: &impl Driver, known: &Known, former: &str) -> Whereabouts {
+        let (node, now) = (known.peer.name.as_str(), self.system.uptime());
+        let moved = Whereabouts::Moved { heard: now };
+        // An operator's trial must find the link at the address that it has asked for.
+        let trial = known.trial.as_ref();
+        if trial.is_some_and(|(place, since)| place != former && now < since + TRIAL) {
+            return moved;
+        }
+        match known.whereabouts {
+            Whereabouts::Moved { .. } if self.found_place(driver, node).is_some() => moved,
+            Whereabouts::Moved { heard } if now >= heard + SILENCE && self.is_voter(known) => {
+                Whereabouts::SoughtAtFormer { since: now }
+            }
+            Whereabouts::SoughtAtFormer { .. } if self.membership.has_answered(node, former) => {
+                Whereabouts::Back
+            }
+            Whereabouts::SoughtAtFormer { since } if now >= since + TRIAL => moved,
+            Whereabouts::Back if self.membership.misplaced_members().contains(node) => moved,
+            unchanged => unchanged,
+        }
     }
 
     /// The address at which a node answers now.

@@ -3,7 +3,6 @@
 use super::{Core, Driver, TICK};
 use crate::error::Halt;
 use crate::roles::{MemberReport, Room};
-use crate::routes::Route;
 use crate::storage::aside;
 use crate::system::Level;
 use pasc_host::control::{Control, DataQuestion};
@@ -125,11 +124,7 @@ impl Core {
                 && let Some(roster) = control.roster(&self.results.frames)
                 && found.as_ref().is_none_or(|it| it.is_empty)
             {
-                let mut node_of = |address: &str| match driver.routes().get(address.as_bytes()) {
-                    Some(Route::Process(_)) => self.name.clone(),
-                    Some(Route::Link(link)) => self.links[link].clone(),
-                    _ => address.to_owned(),
-                };
+                let mut node_of = |address: &str| self.node_of(driver, address);
                 let [voters, listed, observers, former] = [
                     roster.voters,
                     roster.listed,

@@ -16,6 +16,7 @@ mod driver;
 mod growth;
 mod mail;
 mod memory;
+mod placement;
 mod start;
 mod status;
 mod stop;
@@ -80,6 +81,7 @@ pub struct Core {
     last_tick: u64,
     /// What the processes were last told.
     shortage: Option<announce::Shortage>,
+    refusal: Option<String>,
     /// The record and the outputs of the latest input.
     pub results: Batch,
 }
@@ -232,6 +234,7 @@ impl Core {
             .tick(settings, driver.routes(), &self.processes)?;
         self.follow_identity(driver)?;
         self.follow_addresses(driver)?;
+        self.announce_refusal(driver)?;
         if self.is_disk_full()
             && !self.links.is_empty()
             && status::can_serve(&self.observe(driver)?)

@@ -90,6 +90,7 @@ impl Core {
             phase: Phase::Starting,
             last_tick: 0,
             shortage: None,
+            refusal: None,
             results: Batch::default(),
         };
         core.audit = Audit::new(core.settings_checksum());

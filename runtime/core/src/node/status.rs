@@ -9,6 +9,7 @@ use pasc_host::control::HOST;
 use pasc_traces::json;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Outputs, Statistics};
+use pasc_vm::types::TypeId;
 use pasc_vm::{Program, Value, wire};
 use serde::Serialize;
 use serde_json::{Map, Value as Json};
@@ -41,6 +42,7 @@ impl Core {
                 replies,
             ));
         }
+        self.follow_placement(driver)?;
         Ok(statuses)
     }
 
@@ -105,6 +107,30 @@ pub(super) fn can_serve(processes: &[ProcessStatus]) -> bool {
     verdicts().next().is_some() && verdicts().all(|is_ready| is_ready)
 }
 
+/// A message from a process to its node.
+pub(super) struct HostMessage {
+    pub(super) name: String,
+    pub(super) json: Json,
+    record: TypeId,
+    value: Value,
+}
+
+/// Decodes an output, if it is a message to the node.
+pub(super) fn host_message(program: &Program, output: &[u8]) -> Option<HostMessage> {
+    let frame = Frame::parse(output).ok();
+    let frame = frame.filter(|frame| frame.destination == HOST)?;
+    let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
+    let value = wire::decode_value(&program.types, record, frame.body)?;
+    let mut text = String::new();
+    json::write(&program.types, record, &value, &mut text);
+    Some(HostMessage {
+        name: program.types.name(record),
+        json: serde_json::from_str(&text).unwrap_or(Json::Null),
+        record,
+        value,
+    })
+}
+
 #[derive(Clone, Default, Serialize)]
 pub struct ProcessStatus {
     pub address: String,
@@ -149,16 +175,10 @@ impl ProcessStatus {
 
     /// Adds an output, if it is a message to the node.
     fn add_reply(&mut self, program: &Program, output: &[u8]) -> Option<()> {
-        let frame = Frame::parse(output).ok();
-        let frame = frame.filter(|frame| frame.destination == HOST)?;
-        let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
-        let value = wire::decode_value(&program.types, record, frame.body)?;
-        let mut text = String::new();
-        json::write(&program.types, record, &value, &mut text);
-        let reply = serde_json::from_str(&text).unwrap_or(Json::Null);
-        self.replies.insert(program.types.name(record), reply);
-        if let Value::Record(values) = value {
-            let fields = program.types.fields(record).iter();
+        let reply = host_message(program, output)?;
+        self.replies.insert(reply.name, reply.json);
+        if let Value::Record(values) = reply.value {
+            let fields = program.types.fields(reply.record).iter();
             let names = fields.map(|field| field.name.clone());
             self.fields.extend(names.zip(values));
         }

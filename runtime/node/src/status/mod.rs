@@ -176,6 +176,7 @@ impl Monitor {
         self.web.publish(Status {
             members: (membership.roles()).map(|all| all.into_iter().map(member).collect()),
             has_data: membership.has_data(),
+            placement: membership.placement().cloned(),
             identity: membership.identity()?.id().map(str::to_owned),
             introduction: Some(membership.introduction()?),
             ready: problems.is_empty(),

@@ -6,7 +6,7 @@ use crate::setup::Restarts;
 use crate::system::Histogram;
 use pasc_core::identity::Identity;
 use pasc_core::node::ProcessStatus;
-use pasc_core::roles::Role;
+use pasc_core::roles::{Placement, Role};
 use pasc_core::storage::aside::SetAside;
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -52,6 +52,8 @@ pub(super) struct Status {
     pub(super) members: Option<Vec<MemberStatus>>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) has_data: Option<bool>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) placement: Option<Placement>,
     /// What the node tells its peers about itself.
     #[serde(skip)]
     pub(super) introduction: Option<Identity>,
