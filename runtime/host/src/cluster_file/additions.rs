@@ -54,7 +54,19 @@ pub struct DiskFaults {
     /// An operator gives every server an empty disk, each as soon as the one before is ready.
     #[doc(hidden)]
     pub replacements: Range<u32>,
-    /// Whether the clients get no answers meanwhile.
+    /// An operator sends a server `Leave`, and takes its disk once no copy is missing.
+    #[doc(hidden)]
+    pub leaves: Range<u32>,
+    /// A server loses its disk. An operator sends another one `Remove`, and then starts the first again.
+    #[doc(hidden)]
+    pub removals: Range<u32>,
+    /// An operator restarts the servers in turn, with `changed_params` or, the next time, without them.
+    #[doc(hidden)]
+    pub param_changes: Range<u32>,
+    /// Parameters by the name of their process.
+    #[doc(hidden)]
+    pub changed_params: BTreeMap<String, BTreeMap<String, toml::Value>>,
+    /// Whether the clients get no answers during replacements and removals.
     #[doc(hidden)]
     pub drain: bool,
     /// A variable, as `PROCESS.VARIABLE`, that must be equal on all servers before the first is replaced.
@@ -76,6 +88,10 @@ impl Default for DiskFaults {
             stale_files: Range::One(0),
             stale_params: BTreeMap::new(),
             replacements: Range::One(0),
+            leaves: Range::One(0),
+            removals: Range::One(0),
+            param_changes: Range::One(0),
+            changed_params: BTreeMap::new(),
             drain: false,
             drain_until_equal: None,
         }
@@ -88,7 +104,7 @@ impl DiskFaults {
         self.counts().iter().any(|(_, count)| count.ends()[1] > 0)
     }
 
-    fn counts(&self) -> [(&'static str, Range<u32>); 9] {
+    fn counts(&self) -> [(&'static str, Range<u32>); 12] {
         [
             ("power_cuts", self.power_cuts),
             ("damaged_disks", self.damaged_disks),
@@ -99,6 +115,9 @@ impl DiskFaults {
             ("interruptions", self.interruptions),
             ("stale_files", self.stale_files),
             ("replacements", self.replacements),
+            ("leaves", self.leaves),
+            ("removals", self.removals),
+            ("param_changes", self.param_changes),
         ]
     }
 }
@@ -113,15 +132,14 @@ impl Additions {
                 ));
             }
         }
-        if let Some(name) = self
-            .faults
-            .stale_params
-            .keys()
-            .find(|name| config.process.iter().all(|it| it.name != **name))
-        {
-            return Err(format!(
-                "`faults.stale_params`: there is no process `{name}`"
-            ));
+        for (key, params) in [
+            ("stale_params", &self.faults.stale_params),
+            ("changed_params", &self.faults.changed_params),
+        ] {
+            let is_unknown = |name: &&String| config.process.iter().all(|it| it.name != **name);
+            if let Some(name) = params.keys().find(is_unknown) {
+                return Err(format!("`faults.{key}`: there is no process `{name}`"));
+            }
         }
         if self.faults.drain_until_equal.is_some() && !self.faults.drain {
             return Err("`faults.drain_until_equal` needs `faults.drain = true`".to_owned());

@@ -82,6 +82,8 @@ pub(super) struct Node {
     pub(super) is_wanted: bool,
     /// Whether its cluster file lists no other server.
     pub(super) has_stale_file: bool,
+    /// Whether it starts with `faults.changed_params`.
+    pub(super) has_changed_params: bool,
     pub(super) failed_starts: u32,
     /// Since when its starts have waited for the peers.
     pub(super) unreadable_since: Option<u64>,
@@ -124,6 +126,7 @@ impl Node {
             phase: Phase::Serving,
             is_wanted: node < story.members,
             has_stale_file: false,
+            has_changed_params: false,
             failed_starts: 0,
             unreadable_since: None,
             complaint: String::new(),

@@ -65,6 +65,9 @@ impl<'c> World<'c> {
             None if self.nodes[node].has_stale_file => {
                 Members::new(&self.stale_kinds(node), &programs)?
             }
+            None if self.nodes[node].has_changed_params => {
+                Members::new(&self.changed_kinds(), &programs)?
+            }
             None => self.served_members(),
         };
         let index_of = |nodes: &[String], name: &String| nodes.iter().position(|it| it == name);
@@ -131,6 +134,17 @@ impl<'c> World<'c> {
                         .unwrap_or_default(),
                 );
             }
+        }
+        kinds
+    }
+
+    /// The processes of the cluster file, with `faults.changed_params`.
+    fn changed_kinds(&self) -> Vec<pasc_host::config::Kind> {
+        let changed = &self.cluster.additions.faults.changed_params;
+        let mut kinds = self.cluster.config.process.clone();
+        for kind in &mut kinds {
+            let params = changed.get(&kind.name).cloned();
+            kind.params.extend(params.unwrap_or_default());
         }
         kinds
     }

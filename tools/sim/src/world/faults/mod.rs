@@ -1,5 +1,6 @@
 //! Injects the faults of the schedule and of the story, and tells the judge of each.
 
+mod departures;
 mod outage;
 mod planned;
 mod replace;
