@@ -55,7 +55,9 @@ SHORT = {
         f"{SIMPLEKV}/sizes.py --elements 20000 --nodes 2 --set limits.temporary_words=1500000 --set params.max_edit_bytes=500000",
     ],
     "services": ["tests/services/members.py counter growth"],
-    "ids": ["tests/services/slips.py wrong_id moving moving_by_lists mistyped staging outvoted split_history half_lost replacements"],
+    "ids": [
+        "tests/services/slips.py wrong_id moving moving_back moving_by_lists mistyped staging outvoted split_history half_lost replacements"
+    ],
     "deploys": ["tests/services/deploys.py aborts rollbacks routes stored rehearsals"],
     "guards": ["tests/services/deploys.py invariants reports waiting"],
     "restores": [
@@ -123,6 +125,7 @@ LONG = {
         f"{SIMPLEKV}/chaos.py --seconds 40",
         f"{SIMPLEKV}/chaos.py --seconds 30 --majority",
         f"{SIMPLEKV}/resize.py",
+        f"{SIMPLEKV}/copies.py",
         f"{SIMPLEKV}/flush.py",
         f"{SIMPLEKV}/cache.py",
         f"{SIMPLEKV}/full.py",

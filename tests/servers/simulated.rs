@@ -41,6 +41,10 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/tests/sim-disks",
         "simplekv/tests/sim-replace",
         "simplekv/tests/sim-replace-ring",
+        "simplekv/tests/sim-members",
+        "simplekv/tests/sim-remove",
+        "simplekv/tests/sim-copies",
+        "simplekv/tests/sim-leave",
     ] {
         simulate(name);
     }

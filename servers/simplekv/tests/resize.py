@@ -40,6 +40,7 @@ class Cluster:
 
     def replace_in_turn(self):
         """Goes on as soon as the empty node is ready. By then, it must hold as many keys as before."""
+        assert "lacks copies" not in self.pasc("status", "--ready", "--wait=3m")
         for n, node in self.nodes.items():
             before = wait_for(f"{node.name} to count its keys", lambda node=node: node.metrics("keys"))
             self.replace(n)
