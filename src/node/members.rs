@@ -127,7 +127,7 @@ fn list(plan: &Plan) -> Result<Code, Failed> {
         let causes = String::from_iter(entries.iter().filter_map(cause));
         let problem = match entries.iter().any(|it| it.answer.is_ok()) {
             true => {
-                "no node tells its list of members. Only a service or an ensemble has one, once it is founded and runs this release of pasc"
+                "no node tells its list of members. Only a service, an ensemble or SimpleKV has one, once it is founded and runs this release of pasc"
             }
             false => "no node answers",
         };
