@@ -127,3 +127,38 @@ fn tests_start_empty_and_questions_start_from_the_state() {
     let ran = desk.changes_nothing("run --from books.state.previous --explain 2", 0, &[]);
     assert_has(&ran.out, "rows: 3 -> 4");
 }
+
+#[test]
+fn each_way_out_of_a_damaged_state_counts_every_row_once() {
+    let desk = Desk::books("ways_out");
+    desk.copy("books.state", "backup");
+    desk.pay("in/2.csv", "bob,1");
+    desk.must("run");
+    let books = || (desk.rows(), desk.text("totals.csv"));
+    let right = books();
+    for source in ["books.state.previous", "backup"] {
+        desk.write("books.state", "");
+        desk.changes_nothing("run", 5, &["cp books.state.previous books.state"]);
+        desk.copy(source, "books.state");
+        desk.must("run");
+        assert_eq!(books(), right, "{source}");
+    }
+    desk.changes_nothing("run --new-state", 5, &["move it and its `.previous` away"]);
+    desk.remove("books.state.previous");
+    desk.write("books.state", "");
+    desk.changes_nothing("run", 5, &["move it away and run the job on all files"]);
+    desk.remove("books.state");
+    desk.must("run --new-state");
+    assert_eq!(books(), right);
+}
+
+#[test]
+fn a_result_with_other_columns_stays_until_it_is_moved_away() {
+    let desk = Desk::books("other_columns");
+    desk.pay("in/2.csv", "bob,1");
+    desk.write("totals.csv", "day,weight\n1,2\n");
+    desk.changes_nothing("run", 2, &["which you no longer need, move it away"]);
+    desk.remove("totals.csv");
+    desk.must("run");
+    assert_has(&desk.text("totals.csv"), "bob,3.00");
+}
