@@ -190,7 +190,7 @@ fn a_date_that_does_not_exist() {
             on Row(m) {{ reply Due {{ days: {{1: Date {{ year: 2030, month: m.n, day: {day} }}}} }} }}"
         )
     };
-    for options in ["--as Row", "--as Row --output csv"] {
+    for options in ["--as Row", "--as Row --output bodies"] {
         let [wrong, right] = [31, 28].map(program);
         raises(
             "invalid-date",

@@ -66,6 +66,7 @@ mod tests {
     use crate::convert::{Context, Origin};
     use crate::random::Random;
     use pasc_vm::types::TypeTable;
+    use serde::de::DeserializeSeed;
 
     #[test]
     fn damaged_values_are_read_as_serde_reads_them() {
@@ -100,14 +101,16 @@ mod tests {
             }
             let json = String::from_iter(chars);
             let parser = &mut serde_json::Deserializer::from_str(&json);
-            let expected = crate::json::read::encode(&context, order, &mut *parser, "body").ok();
+            let mut expected = Vec::new();
+            let outcome = Typed::new(&context, order, &mut expected).deserialize(&mut *parser);
+            let is_valid = matches!(outcome, Ok(Ok(()))) && parser.end().is_ok();
             let mut tokens = Tokens::new(&json);
             let mut bytes = Vec::new();
             let is_read = Typed::new(&context, order, &mut bytes)
                 .next_value(&mut tokens)
                 .is_some();
             let found = (is_read && tokens.is_at_end()).then_some(bytes);
-            assert_eq!(found, expected.filter(|_| parser.end().is_ok()), "{json}");
+            assert_eq!(found, is_valid.then_some(expected), "{json}");
             valid += u32::from(found.is_some());
         }
         assert!((4000..16_000).contains(&valid), "{valid}");
