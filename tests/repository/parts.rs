@@ -11,7 +11,7 @@ const IGNORE: &str = concat!("#[", "ignore");
 const IGNORE_TRIAL: &str = concat!("with_ignored", "_flag");
 
 /// Scripts that are in no step of `tests/scripts.py`, after the file that starts them.
-const RUN_ELSEWHERE: [(&str, &[&str]); 9] = [
+const RUN_ELSEWHERE: [(&str, &[&str]); 10] = [
     (".ci/servers", &["tests/scripts.py"]),
     (
         ".ci/api",
@@ -21,6 +21,7 @@ const RUN_ELSEWHERE: [(&str, &[&str]); 9] = [
         ],
     ),
     (".ci/run", &["docs/site/links.py"]),
+    (".ci/parts", &[".ci/scan-mir.py"]),
     ("docs/site/build", &["docs/site/stage.py"]),
     (
         "tests/services/payouts.py",
