@@ -202,7 +202,12 @@ type Checked = (typed::Module, resolve::Files, Vec<Diagnostic>);
 
 /// The checked program with its warnings, or its errors and warnings.
 fn checked(source: &SourceFile, extras: Extras) -> Result<Checked, Vec<Diagnostic>> {
-    checked_files(source, resolve::load(source), extras)
+    let library = if extras.released_library {
+        pasc_stdlib::released::module
+    } else {
+        pasc_stdlib::module
+    };
+    checked_files(source, resolve::load_with(source, library), extras)
 }
 
 fn checked_files(

@@ -228,10 +228,11 @@ fn compare(
         _ => listing::FORMAT,
     };
     let is_outdated = review.may_accept() && old_format != Some(format);
-    let (problem, lines) = match old
-        .as_ref()
-        .map(|old| listing::compare_in(style, old, &now))
-    {
+    let compared = old.as_ref().map(|old| {
+        let changes = listing::compare_in(style, old, &now)?;
+        Ok(changes.filter(|_| !is_same_as_released(path, old)))
+    });
+    let (problem, lines) = match compared {
         None => ("no listing yet".to_owned(), String::new()),
         Some(Ok(None)) if is_outdated => (
             format!("listing converted to format {format}"),
@@ -275,6 +276,14 @@ fn compare(
         old.map_or("listing created", |_| &problem)
     ));
     Ok(())
+}
+
+/// Whether a listing of an earlier release differs only because the library has become faster since.
+fn is_same_as_released(path: &Path, kept: &str) -> bool {
+    listing::format(kept) <= Some(listing::FULL_FORMAT)
+        && crate::load::with_released_library(path).is_some_and(|program| {
+            listing::compare(kept, &listing::text(&program), false) == Ok(None)
+        })
 }
 
 /// The crate insta also names its files `.snap`, and those must not be removed.

@@ -47,6 +47,19 @@ pub fn without_debug(path: &Path) -> Result<Program, Failed> {
     }
 }
 
+/// The program with the library's code of 0.1.3, if it is a source that compiles with that.
+pub(crate) fn with_released_library(path: &Path) -> Option<Program> {
+    let Loaded::Source(source) = load(path).ok()? else {
+        return None;
+    };
+    let extras = Extras {
+        released_library: true,
+        ..Extras::default()
+    };
+    let compiled = testing::compile(&source, true, extras).ok()?;
+    Some(compiled.program).filter(Program::is_intact)
+}
+
 fn extras() -> Extras {
     Extras {
         debug: KEEPS_DEBUG.load(Ordering::Relaxed),

@@ -1,7 +1,15 @@
-//! The functions and constants that the modules had in 0.1.2. This list never changes.
+//! What the library had in earlier releases. The files beside this one never change.
 
-/// Each module's name with a colon, followed by its members.
-const MEMBERS: &str = include_str!("released.txt");
+/// The functions and constants of 0.1.2: each module's name with a colon, followed by its members.
+const MEMBERS: &str = include_str!("members.txt");
+
+/// The text of a module with the code that it had in 0.1.3. The listings of that release show this code.
+pub fn module(name: &str) -> Option<&'static str> {
+    match name {
+        "decimal" => Some(include_str!("decimal.txt")),
+        _ => crate::module(name),
+    }
+}
 
 /// Whether `module.name` means the module's member even if the program has a value named `module` with such a field or method. It does
 /// for the members of 0.1.2, because programs may rely on that. Later members give way.
