@@ -10,13 +10,25 @@ permissions:
   contents: read
 
 jobs:
+  # CI compiles pasc for x86-64 Linux and, in .ci/platforms, for macOS on Arm. The other targets are optional: if one fails to build,
+  # the release goes out without it.
   packages:
     strategy:
       fail-fast: false
       matrix:
-        # A binary needs at least the C library that it was built with, so Linux uses an older image.
-        runner: [ubuntu-22.04, ubuntu-22.04-arm, macos-15, macos-15-intel]
+        include:
+          # A binary needs at least the C library that it was built with. These images have glibc 2.28, whatever the runner has.
+          - runner: ubuntu-24.04
+            image: quay.io/pypa/manylinux_2_28_x86_64
+          - runner: ubuntu-24.04-arm
+            image: quay.io/pypa/manylinux_2_28_aarch64
+            optional: true
+          - runner: macos-26
+          - runner: macos-26-intel
+            optional: true
     runs-on: ${{ matrix.runner }}
+    container: ${{ matrix.image }}
+    continue-on-error: ${{ matrix.optional == true }}
     timeout-minutes: 90
     steps:
       - uses: actions/checkout@v5
@@ -25,10 +37,17 @@ jobs:
       - name: Check that the tag names this version
         if: github.ref_type == 'tag'
         run: grep -Fx "version = \"${GITHUB_REF_NAME#v}\"" Cargo.toml
+      - name: Set up the manylinux image
+        if: matrix.image
+        run: |
+          git config --global --add safe.directory "$GITHUB_WORKSPACE"
+          curl --proto =https -fsS https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain none
+          printf '%s\n' "$HOME/.cargo/bin" /opt/python/cp313-cp313/bin >>"$GITHUB_PATH"
       - run: rustup default 1.95
       - run: packaging/dist
-      - if: runner.os == 'Linux'
-        run: packaging/deb --output target/packages/
+      - name: Check that the wheel has a tag that PyPI accepts
+        if: matrix.image
+        run: ls target/packages/*-manylinux_2_*.whl
       - name: Try the wheel
         run: |
           python3 -m venv "$RUNNER_TEMP/venv"
@@ -37,6 +56,31 @@ jobs:
       - uses: actions/upload-artifact@v4
         with:
           name: packages-${{ matrix.runner }}
+          path: target/packages/
+          if-no-files-found: error
+
+  debian:
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - runner: ubuntu-24.04
+          - runner: ubuntu-24.04-arm
+            optional: true
+    runs-on: ${{ matrix.runner }}
+    # cargo-deb asks Debian's tools for the package's dependencies.
+    container: rust:1.95-bookworm
+    continue-on-error: ${{ matrix.optional == true }}
+    timeout-minutes: 90
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE"
+      - run: mkdir -p target/packages && packaging/deb --output target/packages/
+      - uses: actions/upload-artifact@v4
+        with:
+          name: packages-debian-${{ matrix.runner }}
           path: target/packages/
           if-no-files-found: error
 
@@ -58,7 +102,7 @@ jobs:
 
   publish-packages:
     if: github.event_name == 'push'
-    needs: [packages, site]
+    needs: [packages, debian, site]
     runs-on: ubuntu-latest
     permissions:
       contents: write
@@ -72,6 +116,23 @@ jobs:
           GH_TOKEN: ${{ github.token }}
           GH_REPO: ${{ github.repository }}
         run: gh release create "$GITHUB_REF_NAME" --verify-tag --notes "See CHANGELOG.md." SHA256SUMS pasc*
+
+  # To turn this on, add this workflow and the environment `pypi` as a trusted publisher on PyPI. Then set the repository's variable
+  # PUBLISH_TO_PYPI to `true`.
+  publish-wheels:
+    if: vars.PUBLISH_TO_PYPI == 'true'
+    needs: publish-packages
+    runs-on: ubuntu-latest
+    permissions:
+      id-token: write
+    environment: pypi
+    steps:
+      - uses: actions/download-artifact@v5
+        with:
+          pattern: packages-*
+          merge-multiple: true
+      - run: mkdir dist && mv pasc-*.whl dist/
+      - uses: pypa/gh-action-pypi-publish@release/v1
 
   publish-site:
     needs: publish-packages
