@@ -33,7 +33,11 @@ fn a_check_shows_the_difference_and_changes_nothing() {
     insta::assert_snapshot!(ran.err.replace(&ugly, "ugly.pasc"));
     assert_eq!(std::fs::read_to_string(&ugly).unwrap(), UGLY);
     for entry in crate::common::root().join("examples").read_dir().unwrap() {
-        let home = crate::common::home(&entry.unwrap().file_name().to_string_lossy());
+        let name = entry.unwrap().file_name();
+        if name == "README.md" {
+            continue;
+        }
+        let home = crate::common::home(&name.to_string_lossy());
         assert_eq!(pasc(&["fmt", "--check", &home]).code, 0, "{home}");
     }
 }

@@ -29,7 +29,9 @@ fn documents() -> Vec<(String, String)> {
     folders.extend(parts.map(|part| root().join("docs").join(part)));
     for programs in ["examples", "servers"] {
         let entries = std::fs::read_dir(root().join(programs)).unwrap();
-        folders.extend(entries.map(|entry| entry.unwrap().path()));
+        let paths = entries.map(|entry| entry.unwrap().path());
+        folders.extend(paths.filter(|path| path.is_dir()));
+        folders.push(root().join(programs));
     }
     for folder in folders {
         for entry in std::fs::read_dir(folder).unwrap() {

@@ -194,9 +194,17 @@ fn no_file_holds_a_path_of_somebodys_machine() {
 
 #[test]
 fn every_example_has_all_its_files() {
+    let index = crate::common::content("examples/README.md");
     for entry in std::fs::read_dir(root().join("examples")).unwrap() {
         let folder: PathBuf = entry.unwrap().path();
         let name = folder.file_name().unwrap().to_str().unwrap().to_owned();
+        if name == "README.md" {
+            continue;
+        }
+        assert!(
+            index.contains(&format!("\n| [{name}](")),
+            "examples/README.md does not list {name}"
+        );
         let is_server = root().join("servers").join(&name).exists();
         let own = if is_server {
             ["trace.jsonl", "expected.jsonl"]

@@ -5,7 +5,7 @@ const path = require("node:path");
 
 process.chdir(path.join(__dirname, "../.."));
 // SimpleKV needs the Lua extension, which is written in C.
-const names = fs.readdirSync("examples").filter((name) => name !== "simplekv");
+const names = fs.readdirSync("examples").filter((name) => !["README.md", "simplekv"].includes(name));
 const examples = names.map((name) => ({ name, folder: fs.existsSync(`servers/${name}`) ? `servers/${name}` : `examples/${name}` }));
 const files = {};
 for (const { folder } of examples) {
