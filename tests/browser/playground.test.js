@@ -47,6 +47,10 @@ async function testPlayground(t, screen) {
       act: () => change("program", "-= m.amount", "$&\nassert balance >= 0"),
       results: [/left: 70 /, /^Refused/, /^runtime error/, /left: 50 /],
     },
+    report: {
+      act: () => change("program", /$/, '\non end { for item, cents in totals { send "report", Total { item, cents } } }'),
+      results: [/^–$/, /^–$/, /"tea", cents: 550 .*"cake", cents: 400 /],
+    },
     flip: {
       act: () => click(".suggested"),
       results: [/cost: 5 /, /^trap/, /^stopped$/],

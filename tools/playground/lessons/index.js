@@ -9,16 +9,25 @@ import accountTrace from "./account.jsonl";
 import account from "./account.pasc";
 import greeterTrace from "./greeter.jsonl";
 import greeter from "./greeter.pasc";
+import salesTrace from "./sales.jsonl";
+import sales from "./sales.pasc";
 import shopTrace from "./shop.jsonl";
 import shop from "./shop.pasc";
 
 const COUNTER = { name: "counter", program: counter, trace: counterTrace };
 const GREETER = { name: "greeter", program: greeter, trace: greeterTrace };
 const ACCOUNT = { name: "account", program: account, trace: accountTrace };
+const SALES = { name: "sales", program: sales, trace: salesTrace };
 const SHOP = { name: "shop", program: shop, trace: shopTrace };
 
 const REFUSAL = `on Withdraw(m) when m.amount > balance {
     reply Refused { reason: "not enough money" }
+}`;
+
+const REPORT = `on end {
+    for item, cents in totals {
+        send "report", Total { item, cents }
+    }
 }`;
 
 const has = (run, kind, pattern = /^/) => run.lines.some((line) => line.kind === kind && pattern.test(line.text));
@@ -73,6 +82,16 @@ export const lessons = [
     solution: { program: account.replace("    reply Paid", "    assert balance >= 0\n$&") },
     isDone: ({ hardened }) => has(at(hardened, 3), "error") && has(hardened, "output", /"left": 50\b/),
     conclusion: "Input 3 failed, and pasc undid its subtraction: input 4 still found 70 in the account.",
+  },
+  {
+    ...SALES,
+    id: "report",
+    title: "A report",
+    introduction: "This program adds up sales by item, but sends nothing yet. A handler `on end` runs once, after the last input.",
+    task: 'Add `on end { … }`, and in it `for item, cents in totals { send "report", Total { item, cents } }`.',
+    solution: { program: `${sales}\n${REPORT}\n` },
+    isDone: ({ hardened }) => [/"tea", "cents": 550\b/, /"cake", "cents": 400\b/].every((total) => has(at(hardened, 3), "output", total)),
+    conclusion: "The report followed the last input. A job does the same with the rows of a CSV file, and writes the report to a file.",
   },
   {
     ...SHOP,
