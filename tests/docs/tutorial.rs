@@ -120,7 +120,7 @@ fn apply(diff: &str, path: &Path) {
     std::fs::write(path, patched(&program, diff)).unwrap();
 }
 
-/// Follows a page of `docs/learning/`, whose `diff` blocks change `program`.
+/// Follows a page of `docs/learning/`. Its `diff` blocks change `program`, unless the text before them ends with the job file's name.
 fn follow(page: &str, program: &str, port: Option<u16>) {
     let mut shell = Shell::start(folder(page));
     let page = content(&format!("docs/learning/{page}.md"));
@@ -131,7 +131,9 @@ fn follow(page: &str, program: &str, port: Option<u16>) {
         let name = before
             .split_once("Save this as `")
             .and_then(|(_, rest)| rest.split('`').next());
-        let program = shell.directory.join(program);
+        let is_job_file = before.trim_end().ends_with("`pasc.toml`:");
+        let changed = if is_job_file { "pasc.toml" } else { program };
+        let program = shell.directory.join(changed);
         match (language, name) {
             (_, Some(name)) => std::fs::write(shell.directory.join(name), block).unwrap(),
             ("console", _) => run_session(&mut shell, block, port),
