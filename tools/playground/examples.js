@@ -4,9 +4,11 @@ const fs = require("node:fs");
 const path = require("node:path");
 
 process.chdir(path.join(__dirname, "../.."));
-// SimpleKV needs the Lua extension, which is written in C.
-const names = fs.readdirSync("examples").filter((name) => !["README.md", "simplekv"].includes(name));
-const examples = names.map((name) => ({ name, folder: fs.existsSync(`servers/${name}`) ? `servers/${name}` : `examples/${name}` }));
+// SimpleKV needs the Lua extension, which is written in C. The page reads no job files, so an example needs a trace.
+const examples = fs
+  .readdirSync("examples")
+  .map((name) => ({ name, folder: fs.existsSync(`servers/${name}`) ? `servers/${name}` : `examples/${name}` }))
+  .filter(({ name, folder }) => name !== "simplekv" && fs.existsSync(`${folder}/trace.jsonl`));
 const files = {};
 for (const { folder } of examples) {
   for (const file of fs.readdirSync(folder, { recursive: true })) {
