@@ -349,6 +349,9 @@ impl<R: Role> Memory<'_, R> {
             copy_words(places, words);
             return Ok(());
         }
+        if from & !to & LANE != 0 {
+            return self.store_words(from, to, count);
+        }
         let mut buffer = [0; RUN];
         let mut left = count;
         while left > 0 {
