@@ -81,6 +81,8 @@ mod tests {
             })),
         };
         let [int, text, duration] = [Type::Int, Type::Text, Type::Duration].map(&mut intern);
+        // An option is laid out with a `bool`.
+        intern(Type::Bool);
         let note = intern(Type::Option { value: text });
         let item = intern(record("Item", &[("count", int), ("note", note)]));
         let items = intern(Type::List { element: item });
