@@ -39,6 +39,8 @@ fn a_damaged_table_changes_no_number() {
             (&["--mode=plain"][..], &*line),
             (&["--mode=plain", "--as=Pay"], BODY),
         ] {
+            // Other systems' short numbers are read without a table.
+            let with_exponent = input.replace("19.99", "1999e-2");
             let mut detected = 0;
             for copy in 0.. {
                 let mut child = start("tables", options);
@@ -47,7 +49,7 @@ fn a_damaged_table_changes_no_number() {
                     .stdin
                     .take()
                     .unwrap()
-                    .write_all(format!("{input}\n{input}\n").as_bytes())
+                    .write_all(format!("{input}\n{with_exponent}\n").as_bytes())
                     .unwrap();
                 let ran = Ran::of(child.wait_with_output().unwrap());
                 assert!(ran.out.lines().all(|line| line == BODY), "{}", ran.out);
