@@ -66,6 +66,7 @@ pub(super) fn generate(seed: u64, is_daring: bool) -> Case {
     generator.function(&mut lib, "lib.");
     generator.timers(&mut lib);
     generator.handler(&mut lib, &mut inputs);
+    generator.report(&mut lib);
     main.globals = lib.globals.clone();
     main.constants = lib.constants.clone();
     generator.state(&mut main, "", 3);
@@ -76,6 +77,7 @@ pub(super) fn generate(seed: u64, is_daring: bool) -> Case {
         generator.handler(&mut main, &mut inputs);
     }
     generator.lifetime(&mut main);
+    generator.report(&mut main);
     let inputs = generator.interleave(inputs);
     let main = "use \"./lib.pasc\"\nuse std.decimal\nuse std.list\nuse std.quorum\n".to_string()
         + &main.text;
@@ -363,7 +365,12 @@ impl Generator {
         file.text += "on Reset or Refill(m) {\nreset(m.n)\nlib.reset(m.n)\n}\n";
     }
 
-    /// Shuffles the messages, and puts resets and pauses between them.
+    fn report(&mut self, file: &mut File) {
+        self.begin(&file.globals, true, false);
+        file.text += &format!("on end {{\n{}}}\n", self.code(2));
+    }
+
+    /// Shuffles the messages between `start` and `end`, and puts resets and pauses among them.
     fn interleave(&mut self, mut messages: Vec<String>) -> Vec<String> {
         let mut inputs = vec!["start".to_string()];
         while !messages.is_empty() {
@@ -379,6 +386,7 @@ impl Generator {
                 ));
             }
         }
+        inputs.push("end".to_string());
         inputs
     }
 }
