@@ -47,7 +47,7 @@ pub fn without_debug(path: &Path) -> Result<Program, Failed> {
     }
 }
 
-/// The program with the library's code of 0.1.3, if it is a source that compiles with that.
+/// Compiles a source file with the standard library of 0.1.3. Gives `None` for a built program, or if that fails.
 pub(crate) fn with_released_library(path: &Path) -> Option<Program> {
     let Loaded::Source(source) = load(path).ok()? else {
         return None;
