@@ -3,6 +3,7 @@
 
 `faults` runs `pasc inject --level run` on a job that sorts and writes two files, and on one that continues from a state.
 `sizes` prints the processor time and the peak memory of jobs with many keys or many known files.
+`cores` prints the elapsed time of two jobs on one core and with `--two-cores`; it needs an idle machine.
 """
 
 import argparse
@@ -10,9 +11,11 @@ import datetime
 import os
 import random
 import shutil
+import statistics
 import subprocess
 import sys
 import tempfile
+import time
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -40,13 +43,13 @@ def built_example(name: str, parent: Path) -> Path:
     return folder
 
 
-def billing(parent: Path) -> Path:
+def billing(parent: Path, count: int = 2000) -> Path:
     folder = built_example("billing", parent)
     draw = random.Random(1)
     rows = ["Time,Customer,Product,Units"]
-    for _ in range(2000):
-        time = datetime.datetime(2030, 4, 1) + datetime.timedelta(minutes=draw.randrange(100_000))
-        rows.append(f"{time},c{draw.randrange(40)},{draw.choice(['api', 'storage'])},{draw.randrange(-9, 900)}")
+    for _ in range(count):
+        moment = datetime.datetime(2030, 4, 1) + datetime.timedelta(minutes=draw.randrange(100_000))
+        rows.append(f"{moment},c{draw.randrange(40)},{draw.choice(['api', 'storage'])},{draw.randrange(-9, 900)}")
     (folder / "usage.csv").write_text("\n".join(rows) + "\n")
     return folder
 
@@ -118,12 +121,31 @@ def sizes(parent: Path) -> int:
     return 0
 
 
+def cores(parent: Path) -> int:
+    rows = 200_000
+    counting = counter(parent / "counter", SUMMARY, "")
+    write_keys(counting / "in/1.csv", range(rows))
+    for title, folder in [("counts keys", counting), ("sorts and bills usage", billing(parent, rows))]:
+        rounds = [(elapsed(folder), elapsed(folder, "--two-cores")) for _ in range(5)]
+        one, two = map(statistics.median, zip(*rounds, strict=True))
+        print(f"{title}, {rows:,} rows: {one:.2f} s on one core, {two:.2f} s on two, {two / one:.1f} times as long", flush=True)
+    return 0
+
+
+def elapsed(folder: Path, *options: str) -> float:
+    start = time.monotonic()
+    pasc(folder, "run", *options)
+    return time.monotonic() - start
+
+
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, epilog="Further options go to `pasc inject`, such as `--samples 10000`.")
-    parser.add_argument("part", choices=["faults", "sizes"])
+    parser.add_argument("part", choices=["faults", "sizes", "cores"])
     args, further = parser.parse_known_args()
     with tempfile.TemporaryDirectory() as name:
-        return faults(Path(name), further) if args.part == "faults" else sizes(Path(name))
+        if args.part == "faults":
+            return faults(Path(name), further)
+        return sizes(Path(name)) if args.part == "sizes" else cores(Path(name))
 
 
 if __name__ == "__main__":

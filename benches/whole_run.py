@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Runs `pasc inject --level run` on a trace, a CSV file, gzipped JSON events and a pipe, and adds up the outcomes.
+"""Runs `pasc inject --level run` on a trace, a CSV file, gzipped JSON events and a pipe, and adds up the outcomes for each part of a run.
 
 Exits 1 if any run printed a wrong line, or left one out without an error. Further options go to `pasc inject`, such as `--mode plain`.
 """
@@ -19,7 +19,7 @@ from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
 PASC = os.environ.get("PASC", str(ROOT / "target/release/pasc"))
-RECORDS = 400
+RECORDS = 2000
 EVENTS = ["--as", "Pay", "--time-field", "time"]
 # Each with its file, and the options of `pasc run`.
 WORKLOADS = {
@@ -27,6 +27,15 @@ WORKLOADS = {
     "CSV": ("rows.csv", [*EVENTS, "--output", "csv", "--skip-malformed"]),
     "gzip": ("events.jsonl.gz", [*EVENTS, "--output", "bodies"]),
     "pipe": ("-", ["--as-service", "--skip-malformed"]),
+}
+# The columns of the table, each with the outcomes that it adds up.
+COLUMNS = {
+    "masked": ["masked"],
+    "exit 4": ["detected"],
+    "crashed or hung": ["crashed", "hung"],
+    "another error": ["other-error"],
+    "wrong output, then an error": ["wrong-then-stopped"],
+    "silent": ["missing", "wrong"],
 }
 
 
@@ -57,6 +66,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--samples", type=int, default=2000, help="the number of faults, over all workloads")
     args, further = parser.parse_known_args()
+    parts: dict[str, collections.Counter[str]] = collections.defaultdict(collections.Counter)
     total: collections.Counter[str] = collections.Counter()
     failures = 0
     with tempfile.TemporaryDirectory() as name:
@@ -72,12 +82,17 @@ def main() -> int:
             if campaign.returncode not in (0, 1):
                 return campaign.returncode
             report = json.loads(campaign.stdout)
+            for part, outcomes in report["parts"].items():
+                parts[part].update(outcomes)
             for outcomes in report["targets"].values():
                 total.update(outcomes)
             for fault in report["described"]:
                 print(f"{fault['outcome']}: {fault['details']}".replace("\n", "\n    "))
             failures += report["failures"]
-    print(f"== all {sum(total.values())} faults:", ", ".join(f"{outcome} {count}" for outcome, count in total.items()))
+    print("| part | runs |", " | ".join(COLUMNS), "|")
+    for part, counts in [*parts.items(), ("all", total)]:
+        cells = [counts.total(), *(sum(counts[outcome] for outcome in outcomes) for outcomes in COLUMNS.values())]
+        print(f"| {part} |", " | ".join(f"{cell:,}" for cell in cells), "|")
     return int(failures > 0)
 
 

@@ -203,16 +203,16 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Check(args) => source::check::check(args),
         Command::Test(args) => commands::test::test(args),
         Command::Explore(args) => run::explore::explore(args),
-        Command::Run(args) => match parse() {
+        Command::Run(args) => run::replay::run(args, &|| match parse() {
             Ok((
                 Cli {
                     command: Command::Run(again),
                     ..
                 },
                 _,
-            )) => run::replay::run([args, &again]),
+            )) => Ok(*again),
             _ => Err(DAMAGED.into()),
-        },
+        }),
         Command::Verify(args) => commands::verify::verify(args),
         Command::Explain(args) => commands::explain::explain(args),
         Command::Fmt(args) => commands::fmt::fmt(args),

@@ -8,8 +8,8 @@ use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, say};
 use pasc_inject::ModeName;
 use pasc_inject_native::NativeError;
-use pasc_inject_native::command::{self, Outcome, Settings, Target, Trial};
-use serde_json::{Map, Value, json};
+use pasc_inject_native::command::{self, Outcome, Part, Settings, Target, Trial};
+use serde_json::{Value, json};
 use std::ffi::OsString;
 use std::io::Read;
 use std::time::Instant;
@@ -119,43 +119,55 @@ fn campaign(settings: &Settings, samples: u64, mode: &str) -> Result<Vec<Trial>,
     Ok(trials)
 }
 
-/// The name of each target that was hit, with its count of each outcome.
-fn counts(trials: &[Trial]) -> Vec<(&'static str, [usize; Outcome::ALL.len()])> {
-    let mut counts = Target::ALL
-        .map(|(_, name)| (name, Outcome::ALL.map(|_| 0)))
-        .to_vec();
-    for trial in trials {
-        counts[trial.target as usize].1[trial.outcome as usize] += 1;
+/// The name of a group of trials, with its count of each outcome.
+type Column = (&'static str, [usize; Outcome::ALL.len()]);
+
+/// A column for each group that has a trial.
+fn columns<G: Copy + PartialEq>(
+    trials: &[Trial],
+    groups: &[(G, &'static str)],
+    group_of: fn(&Trial) -> Option<G>,
+) -> Vec<Column> {
+    let mut columns = Vec::new();
+    for &(group, name) in groups {
+        let mut counts = Outcome::ALL.map(|_| 0);
+        for trial in trials.iter().filter(|trial| group_of(trial) == Some(group)) {
+            counts[trial.outcome as usize] += 1;
+        }
+        if counts.iter().any(|count| *count > 0) {
+            columns.push((name, counts));
+        }
     }
-    counts.retain(|(_, outcomes)| outcomes.iter().any(|count| *count > 0));
-    counts
+    columns
 }
 
-/// A row for each outcome, and a column for each target.
+fn by_target(trials: &[Trial]) -> Vec<Column> {
+    columns(trials, &Target::ALL, |trial| Some(trial.target))
+}
+
+fn by_part(trials: &[Trial]) -> Vec<Column> {
+    columns(trials, &Part::ALL, |trial| trial.part)
+}
+
+/// A row for each outcome. The columns count the same faults by target, in total, and by the part of the run.
 fn table(trials: &[Trial]) -> String {
-    let targets = counts(trials);
-    let names = targets.iter().map(|(name, _)| *name);
-    let mut rows = vec![Vec::from_iter(
-        [""].into_iter()
-            .chain(names)
-            .chain(["all", ""])
-            .map(str::to_owned),
-    )];
+    let all = columns(trials, &[((), "all")], |_| Some(()));
+    let columns = [by_target(trials), all, by_part(trials)].concat();
+    let mut header = vec![String::new()];
+    header.extend(columns.iter().map(|(name, _)| (*name).to_owned()));
+    header.push(String::new());
+    let mut rows = vec![header];
     for (outcome, name, meaning) in Outcome::ALL {
-        let cells = targets
-            .iter()
-            .map(|(_, outcomes)| outcomes[outcome as usize]);
         let mut row = vec![name.to_owned()];
         row.extend(
-            cells
-                .clone()
-                .chain([cells.sum()])
-                .map(|count| count.to_string()),
+            columns
+                .iter()
+                .map(|(_, counts)| counts[outcome as usize].to_string()),
         );
         row.push(meaning.to_owned());
         rows.push(row);
     }
-    aligned(&rows, 1..=targets.len() + 1)
+    aligned(&rows, 1..=columns.len())
 }
 
 /// Returns whether there were any.
@@ -182,12 +194,14 @@ fn say_failures(trials: &[Trial]) -> bool {
 
 fn to_json(trials: &[Trial], mode: ModeName, seed: u64) -> Value {
     let names = Outcome::ALL.map(|(_, name, _)| name);
-    let targets = counts(trials).into_iter().map(|(target, outcomes)| {
-        (
-            target.to_owned(),
-            Value::from_iter(names.into_iter().zip(outcomes)),
+    let object = |columns: Vec<Column>| {
+        let counted = |counts| Value::from_iter(names.into_iter().zip(counts));
+        Value::from_iter(
+            columns
+                .into_iter()
+                .map(|(name, counts)| (name, counted(counts))),
         )
-    });
+    };
     let described = trials.iter().filter_map(|trial| {
         Some(json!({"outcome": trial.outcome.name(), "details": trial.details.as_ref()?}))
     });
@@ -196,7 +210,8 @@ fn to_json(trials: &[Trial], mode: ModeName, seed: u64) -> Value {
         "seed": seed,
         "injected": trials.len(),
         "failures": trials.iter().filter(|trial| trial.outcome.is_failure()).count(),
-        "targets": Map::from_iter(targets),
+        "targets": object(by_target(trials)),
+        "parts": object(by_part(trials)),
         "described": Value::from_iter(described),
     })
 }

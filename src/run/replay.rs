@@ -3,22 +3,18 @@
 use pasc_backup::data;
 use pasc_console::exit::{Code, Failed};
 use pasc_job::machine::Subject;
-use pasc_run::cli::run::{NodeSupport, RunArgs, SavedState};
+use pasc_run::cli::run::{NodeSupport, ParseAgain, RunArgs, SavedState};
 use pasc_vm::record::contents::Contents;
 use std::path::Path;
 
 /// Exits as soon as the run has ended. The return addresses on the stack are old by then, and a damaged one could start the run again.
-pub(crate) fn run(args: [&RunArgs; 2]) -> Result<Code, Failed> {
-    std::process::exit(pasc_run::cli::run::run(args, &Node)? as i32)
+pub(crate) fn run(args: &RunArgs, parse: ParseAgain) -> Result<Code, Failed> {
+    std::process::exit(pasc_run::cli::run::run(args, parse, &Node)? as i32)
 }
 
 pub(crate) struct Node;
 
 impl NodeSupport for Node {
-    fn use_two_cores(&self) -> Result<(), Failed> {
-        crate::cli::use_two_cores().map(drop)
-    }
-
     fn read_state(&self, saved: &SavedState, subject: &mut Subject) -> Result<Contents, Failed> {
         let source = data::Source::open(saved.path, saved.process)?;
         let (state, mut address) = (source.read()?, source.address);

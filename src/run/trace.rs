@@ -159,6 +159,7 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
                 sources: vec![source],
                 ..Reading::default()
             };
+            pasc_job::code_check::start();
             convert_files(whose, &reading, &args.output, args.skip_malformed)
         }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {

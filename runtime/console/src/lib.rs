@@ -9,9 +9,13 @@ pub mod file_kind;
 pub mod interrupt;
 mod outlet;
 pub mod output;
+#[doc(hidden)]
+pub mod pause;
 pub mod progress;
 pub mod report;
 #[doc(hidden)]
 pub mod review;
 mod streams;
+#[doc(hidden)]
+pub mod sum;
 pub mod unfinished;

@@ -6,10 +6,13 @@
 use crate::exit::Failed;
 use crate::outlet::{BUFFER_BYTES, Outlet};
 use crate::streams::stdout_is_closed;
+use crate::sum::Sum;
 use crate::unfinished::Unfinished;
+use pasc_host::cores::on_second_core;
+use pasc_host::guard::Damaged;
 use pasc_traces::{Output, inputs};
 use std::fs::{File, Metadata};
-use std::io::{self, ErrorKind, Write};
+use std::io::{self, ErrorKind, Seek, Write};
 #[cfg(unix)]
 use std::os::unix::fs::{MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
@@ -56,10 +59,19 @@ impl Standard {
 
     /// Empties two copies of a result that were made independently. They are written only if they are the same.
     #[doc(hidden)]
-    pub fn take_both(&mut self, copies: [&mut Vec<u8>; 2]) -> Result<(), Failed> {
-        for (side, copy) in copies.into_iter().enumerate() {
-            self.out.buffer(side).append(copy);
-        }
+    pub fn take_both(&mut self, [first, second]: [&mut Vec<u8>; 2]) -> Result<(), Failed> {
+        self.write_both([first, second])?;
+        first.clear();
+        second.clear();
+        Ok(())
+    }
+
+    /// Like [`Standard::take_both`], but leaves the copies as they are.
+    #[doc(hidden)]
+    #[inline]
+    pub fn write_both(&mut self, [first, second]: [&[u8]; 2]) -> Result<(), Failed> {
+        self.out.buffer(0).extend_from_slice(first);
+        on_second_core(|| self.out.buffer(1).extend_from_slice(second));
         self.flush_if_full()
     }
 
@@ -132,19 +144,50 @@ pub fn names_descriptor(path: &Path) -> bool {
 
 /// Creates a file with the permissions of the one that it will replace, and with its owner if that is allowed.
 fn create_like(path: &Path, replaced: Option<&Metadata>) -> io::Result<File> {
-    let Some(replaced) = replaced else {
-        return File::create(path);
-    };
     let mut options = File::options();
+    options.read(true).write(true).create(true).truncate(true);
+    let Some(replaced) = replaced else {
+        return options.open(path);
+    };
     #[cfg(unix)]
     options.mode(0o600);
-    let file = options.write(true).create(true).truncate(true).open(path)?;
+    let file = options.open(path)?;
     #[cfg(unix)]
     let _ = fchown(&file, Some(replaced.uid()), Some(replaced.gid()))
         .or_else(|_| fchown(&file, None, Some(replaced.gid())));
     // Some file systems have no permissions, and refuse this.
     let _ = file.set_permissions(replaced.permissions());
     Ok(file)
+}
+
+/// A regular file under its temporary name. It gets its real name only if it holds what was written to it.
+struct Replacement {
+    unfinished: Unfinished,
+    /// A second descriptor, because the permissions may not allow opening the file for reading later.
+    reader: File,
+    expected: Sum,
+}
+
+impl Replacement {
+    fn create(path: &Path, replaced: Option<&Metadata>) -> io::Result<(File, Option<Replacement>)> {
+        let (file, unfinished) = Unfinished::create(path, |path| create_like(path, replaced))?;
+        let replacement = Replacement {
+            unfinished,
+            reader: file.try_clone()?,
+            expected: Sum::default(),
+        };
+        Ok((file, Some(replacement)))
+    }
+
+    fn finish(mut self) -> io::Result<()> {
+        let mut found = Sum::default();
+        self.reader.rewind()?;
+        on_second_core(|| io::copy(&mut self.reader, &mut found))?;
+        if found.value() != self.expected.value() {
+            return Err(Damaged("a result").into());
+        }
+        self.unfinished.finish()
+    }
 }
 
 /// A file to be written, or stdout for `-`.
@@ -156,8 +199,8 @@ enum Destination {
         out: Output<File>,
         /// The file as messages name it.
         name: PathBuf,
-        /// The file under its temporary name; `None` for devices and pipes.
-        unfinished: Option<Unfinished>,
+        /// `None` for devices and pipes.
+        replacement: Option<Replacement>,
     },
 }
 
@@ -184,14 +227,13 @@ impl Target {
                 .append(true)
                 .open(path)
                 .map(|file| (file, None)),
-            _ => Unfinished::create(path, |path| create_like(path, replaced.as_ref()))
-                .map(|(file, unfinished)| (file, Some(unfinished))),
+            _ => Replacement::create(path, replaced.as_ref()),
         };
-        let (file, unfinished) = created.map_err(|error| Failed::write(path.display(), &error))?;
+        let (file, replacement) = created.map_err(|error| Failed::write(path.display(), &error))?;
         Ok(Target(Destination::File {
             out: Output::new(file),
             name: path.to_owned(),
-            unfinished,
+            replacement,
         }))
     }
 
@@ -199,9 +241,28 @@ impl Target {
     pub fn write(&mut self, bytes: &[u8]) -> Result<(), Failed> {
         match &mut self.0 {
             Destination::Standard(standard) => standard.write(bytes),
-            Destination::File { out, name, .. } => out
-                .write_all(bytes)
-                .map_err(|error| Failed::write(name.display(), &error)),
+            Destination::File { .. } => self.write_both([bytes, bytes]),
+        }
+    }
+
+    /// Writes the first of two copies that were made independently. A regular file is complete only if it then holds the second.
+    #[doc(hidden)]
+    pub fn write_both(&mut self, [first, second]: [&[u8]; 2]) -> Result<(), Failed> {
+        match &mut self.0 {
+            Destination::Standard(standard) => standard.write_both([first, second]),
+            Destination::File {
+                out,
+                name,
+                replacement,
+            } => {
+                match replacement {
+                    Some(replacement) => on_second_core(|| replacement.expected.add(second)),
+                    None if first != second => return Err(Damaged("a result").into()),
+                    None => {}
+                }
+                out.write_all(first)
+                    .map_err(|error| Failed::write(name.display(), &error))
+            }
         }
     }
 
@@ -217,12 +278,12 @@ impl Target {
             Destination::File {
                 mut out,
                 name,
-                unfinished,
+                replacement,
             } => {
                 // The command may have read the file since it opened this target.
                 protect_inputs(&name)?;
                 let done = out.flush();
-                let done = done.and_then(|()| unfinished.map_or(Ok(()), Unfinished::finish));
+                let done = done.and_then(|()| replacement.map_or(Ok(()), Replacement::finish));
                 done.map_err(|error| Failed::write(name.display(), &error))
             }
         }

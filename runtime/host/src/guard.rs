@@ -2,6 +2,7 @@
 //!
 //! Both lanes believe what the host tells them, so the machine cannot notice a flipped bit in a clock or a counter.
 
+use crate::cores::on_second_core;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::hint::black_box;
@@ -112,12 +113,14 @@ pub fn twice<T: PartialEq, E: From<Damaged>>(
 }
 
 /// The first half of [`twice`], for results that are compared later or only in part. The optimiser cannot merge the two computations.
+///
+/// In a run with `--two-cores`, side 1 computes [on the second core](on_second_core).
 #[doc(hidden)]
 #[inline]
 pub fn both<T>(mut compute: impl FnMut(usize) -> T) -> [T; 2] {
     [
         black_box(&mut compute)(black_box(0)),
-        black_box(&mut compute)(black_box(1)),
+        on_second_core(|| black_box(&mut compute)(black_box(1))),
     ]
 }
 

@@ -20,9 +20,10 @@
 //! | `version.rs`, `revision.rs` | the saved state of a service is loaded with the program that it holds |
 //! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `code/` | so is damage to its machine code and constants |
+//! | `cores.rs` | a core that always miscalculates cannot fool both lanes, or both sides of a run |
 //! | `trace.rs` | a process that is fed from a trace |
 //!
-//! No sockets, no files, no clock: a host brings them, except that `code/` reads `/proc`. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
+//! No sockets, no files, no clock: a host brings them, except for `code/` and `cores.rs`, which ask Linux. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
 
 pub mod batch;
 pub mod clock;
@@ -33,6 +34,8 @@ pub mod commit;
 pub mod compact;
 pub mod config;
 pub mod control;
+#[doc(hidden)]
+pub mod cores;
 pub mod deferred;
 pub mod disk;
 #[doc(hidden)]

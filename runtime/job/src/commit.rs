@@ -5,8 +5,9 @@
 //! holds its lock. So a second run stays out, and a rerun takes over whatever a killed run has left.
 
 use crate::file::patterns::resolved;
-use crc32fast::Hasher;
 use pasc_console::exit::Failed;
+use pasc_console::sum::Sum;
+use pasc_host::cores::on_second_core;
 use pasc_host::guard::{Damaged, twice};
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata, TryLockError};
@@ -14,35 +15,6 @@ use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
 const DAMAGED: Damaged = Damaged("a result");
-
-/// The length and the checksum of some bytes.
-#[derive(Default)]
-pub(crate) struct Sum {
-    bytes: u64,
-    crc: Hasher,
-}
-
-impl Sum {
-    pub(crate) fn add(&mut self, bytes: &[u8]) {
-        self.bytes += bytes.len() as u64;
-        self.crc.update(bytes);
-    }
-
-    pub(crate) fn value(&self) -> (u64, u32) {
-        (self.bytes, self.crc.clone().finalize())
-    }
-}
-
-impl Write for Sum {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.add(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
-}
 
 #[derive(PartialEq)]
 struct Names {
@@ -130,13 +102,14 @@ impl Draft {
         write(&mut self.file).map_err(|error| self.failed(&error))
     }
 
-    /// Syncs the draft, and reads it by the second side's name.
+    /// Syncs the draft, and lets the second side read it by its own name for it.
     pub(crate) fn read_back<T>(
         &self,
         read: impl FnOnce(&mut File) -> io::Result<T>,
     ) -> Result<T, Failed> {
         let synced = self.file.sync_all();
-        let found = synced.and_then(|()| read(&mut File::open(&self.names[1].draft)?));
+        let read = || read(&mut File::open(&self.names[1].draft)?);
+        let found = synced.and_then(|()| on_second_core(read));
         found.map_err(|error| self.failed(&error))
     }
 

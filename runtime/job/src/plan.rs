@@ -1,6 +1,5 @@
 //! A [`Job`] that has been checked against its programs: all that one side of a run starts from.
 
-use crate::commit::Sum;
 use crate::doubts::Policy;
 use crate::feed::{Reading, Source};
 use crate::job::{Job, find_process};
@@ -13,6 +12,7 @@ use crate::state::Carried;
 use pasc_console::exit::Failed;
 use pasc_console::file_kind::FileKind;
 use pasc_console::output::{names_descriptor, protect_inputs};
+use pasc_console::sum::Sum;
 use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
 use pasc_traces::Whose;

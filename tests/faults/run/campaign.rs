@@ -28,10 +28,10 @@ fn campaign(mode: &str, seed: u64) -> (i32, Value) {
 #[test]
 #[ignore = "second tier: needs ptrace"]
 fn faults_change_the_output_of_a_plain_run() {
-    // About 3 % of the faults do. But their moments depend on timing, and on a busy machine a whole campaign can miss the handlers.
+    // The moments of the faults depend on timing, and on a busy machine a whole campaign can miss the handlers.
     let mut campaigns = (0..3).map(|seed| campaign("plain", seed));
     let found =
-        campaigns.find(|(_, report)| report["targets"]["operands"]["wrong"].as_u64() > Some(0));
+        campaigns.find(|(_, report)| report["parts"]["records"]["wrong"].as_u64() > Some(0));
     let (code, report) = found.expect("a wrong output in one of three campaigns");
     assert_eq!(code, 1, "{report:#}");
 }
@@ -43,6 +43,14 @@ fn no_fault_changes_the_output_of_a_hardened_run_unnoticed() {
     let count = |outcome| report["targets"]["operands"][outcome].as_u64().unwrap();
     assert!(
         count("detected") > 20 && count("wrong") + count("missing") == 0,
+        "{report:#}"
+    );
+    let [start_up, records, end] = ["start-up", "records", "end"].map(|part| {
+        let counts = report["parts"][part].as_object().expect(part).values();
+        counts.filter_map(Value::as_u64).sum::<u64>()
+    });
+    assert!(
+        start_up + records + end == 800 && records > 400,
         "{report:#}"
     );
     // A fault can fall between a buffer's last check and its system call.

@@ -5,6 +5,7 @@ mod buffers;
 #[cfg(target_arch = "x86_64")]
 mod campaign;
 mod constants;
+mod copies;
 mod plans;
 mod zones;
 

@@ -1,11 +1,17 @@
 //! `pasc verify`: finds the first line of an output that is changed, missing or repeated.
+//!
+//! As in a run, two sides read and check the file, and only bytes that both have verified leave.
 
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{count_grouped, say};
+use pasc_host::guard::twice;
+use pasc_job::code_check;
+use pasc_job::feed::way_in;
 use pasc_traces::checksums::Verifier;
 use pasc_traces::foreign::Stream;
-use pasc_traces::{intake, shown};
+use pasc_traces::intake::Opener;
+use pasc_traces::shown;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::Path;
 
@@ -15,26 +21,65 @@ const PIECE_BYTES: usize = 1 << 16;
 
 /// Checks a file, or stdin for `-`. With `prints`, it passes on each verified line without its check.
 pub fn verify(path: &Path, prints: bool) -> Result<Code, Failed> {
-    let name = shown(path, "stdin");
-    let unreadable = |error| Failed::read(&name, &error);
-    let found = |problem| Failed::new(Code::Found, format!("{name}: {problem}"));
-    let stream = intake::open(path).and_then(|source| Stream::new(source, None));
-    let mut input = stream.map_err(unreadable)?.input;
-    let mut out = Standard::new();
-    let mut verifier = Verifier::default();
-    let mut line = Vec::new();
-    while read_line(&mut input, verifier.is_csv(), &mut line).map_err(unreadable)? {
-        let content = verifier.take(&line).map_err(found)?;
-        if prints {
-            out.write(&content)?;
-            if !input.buffer().contains(&b'\n') {
-                out.flush()?;
-            }
+    let open = way_in();
+    let mut sides = Vec::new();
+    twice("an input", |_| {
+        Side::open(path, prints, &open).map(|side| sides.push(side))
+    })?;
+    let mut out = Standard::unlocked();
+    while let [Some(first), Some(second)] = twice("a line", |side| sides[side].next_line())? {
+        out.write_both([&first, &second])?;
+        if !sides[0].input.buffer().contains(&b'\n') {
+            out.flush()?;
         }
     }
     out.flush()?;
-    say(format!("{name}: {}", verdict(&verifier).map_err(found)?));
+    code_check::check()?;
+    let [verdict, _] = twice("a line", |side| sides[side].verdict())?;
+    say(verdict);
     Ok(Code::Done)
+}
+
+struct Side {
+    name: String,
+    prints: bool,
+    input: BufReader<Box<dyn Read>>,
+    verifier: Verifier,
+    line: Vec<u8>,
+}
+
+impl Side {
+    fn open(path: &Path, prints: bool, open: &Opener) -> Result<Side, Failed> {
+        let name = shown(path, "stdin");
+        let stream = open(path).and_then(|source| Stream::new(source, None));
+        Ok(Side {
+            input: stream.map_err(|error| Failed::read(&name, &error))?.input,
+            name,
+            prints,
+            verifier: Verifier::default(),
+            line: Vec::new(),
+        })
+    }
+
+    /// Verifies a line, and returns what to print for it; `None` at the end.
+    fn next_line(&mut self) -> Result<Option<Vec<u8>>, Failed> {
+        let has_line = read_line(&mut self.input, self.verifier.is_csv(), &mut self.line);
+        if !has_line.map_err(|error| Failed::read(&self.name, &error))? {
+            return Ok(None);
+        }
+        let content = self.verifier.take(&self.line);
+        let content = content.map_err(|problem| self.found(&problem))?;
+        Ok(Some(if self.prints { content } else { Vec::new() }))
+    }
+
+    fn verdict(&self) -> Result<String, Failed> {
+        let verdict = verdict(&self.verifier).map_err(|problem| self.found(&problem))?;
+        Ok(format!("{}: {verdict}", self.name))
+    }
+
+    fn found(&self, problem: &str) -> Failed {
+        Failed::new(Code::Found, format!("{}: {problem}", self.name))
+    }
 }
 
 /// Reads a line, or all lines of a row that has line breaks in quotes. Returns false at the end.

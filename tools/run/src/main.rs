@@ -16,7 +16,7 @@ use std::path::Path;
 /// Write programs, run them on traces, and test them
 ///
 /// This is a quick build of the everyday commands of `pasc`. You can leave out `run`, as in `pasc-run PROGRAM --trace FILE`.
-/// Servers, cluster files, backups, two cores, the built-in programs and Lua need the full `pasc` command.
+/// Servers, cluster files, backups, the built-in programs and Lua need the full `pasc` command.
 #[derive(Parser)]
 #[command(name = "pasc-run", version, styles = Styles::plain(), arg_required_else_help = true)]
 struct Cli {
@@ -43,7 +43,7 @@ enum Command {
 
 fn hide_if_missing(option: Arg) -> Arg {
     match option.get_long() {
-        Some("of" | "force-rollback" | "two-cores") => option.hide(true),
+        Some("of" | "force-rollback") => option.hide(true),
         _ => option,
     }
 }
@@ -90,6 +90,13 @@ fn parse() -> Result<(Cli, ArgMatches), Failed> {
     })
 }
 
+fn parse_run() -> Result<RunArgs, Failed> {
+    match parse()?.0.command {
+        Command::Run(args) => Ok(*args),
+        _ => Err(pasc_host::guard::Damaged("an argument").into()),
+    }
+}
+
 fn dispatch() -> Result<Code, Failed> {
     let (cli, matches) = parse()?;
     cli.global.apply();
@@ -97,11 +104,7 @@ fn dispatch() -> Result<Code, Failed> {
     match &cli.command {
         Command::New(args) => new::new(args),
         Command::Check(args) => check::check(args, &NoNode),
-        // Each side of a run has its own arguments.
-        Command::Run(args) => match parse()?.0.command {
-            Command::Run(again) => run([args, &again], &NoNode),
-            _ => Err(pasc_host::guard::Damaged("an argument").into()),
-        },
+        Command::Run(args) => run(args, &parse_run, &NoNode),
         Command::Test(args) => test::test(args),
         Command::Listing(args) => listing::listing(args, Extension::Listing),
         Command::Disasm(args) => disasm::disasm(args),

@@ -39,7 +39,6 @@ fn the_commands_of_the_readme_print_what_it_shows() {
 fn whatever_needs_the_full_command_is_refused_with_that_advice() {
     for (args, expected) in [
         ("docs/first/counter.pasc --from docs", 2),
-        ("docs/first/counter.pasc --two-cores", 2),
         ("builtin:paxos", 5),
         ("serve docs/first/counter.pasc", 2),
     ] {
@@ -64,10 +63,28 @@ fn the_word_run_may_come_first() {
 }
 
 #[test]
+fn a_job_file_can_ask_for_two_cores() {
+    let folder = format!("{}/two_cores", env!("CARGO_TARGET_TMPDIR"));
+    std::fs::create_dir_all(&folder).unwrap();
+    let run_job = |two_cores: bool| {
+        let job = format!(
+            "program = '{ROOT}/docs/first/counter.pasc'\ntwo-cores = {two_cores}\n[input.trace]\nfile = '{ROOT}/docs/first/trace.jsonl'\n"
+        );
+        std::fs::write(format!("{folder}/pasc.toml"), job).unwrap();
+        run_in(&folder, "run")
+    };
+    let on_one = run_job(false);
+    assert!(on_one.0 == Some(0) && on_one.1.contains("total"), "{on_one:?}");
+    let on_two = run_job(true);
+    let has_one_core = on_two.2.contains("`--two-cores` is not possible here");
+    assert!(on_two == on_one || has_one_core, "{on_two:?}");
+}
+
+#[test]
 fn the_help_lists_only_options_that_work() {
     let (code, help, _) = run("help run");
     assert!(
-        code == Some(0) && help.contains("--flip") && !help.contains("--two-cores"),
+        code == Some(0) && help.contains("--flip") && !help.contains("--force-rollback"),
         "{help}"
     );
 }

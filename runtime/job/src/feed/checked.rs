@@ -1,12 +1,11 @@
 //! Reads the inputs with two [`Feed`]s, for the commands that pass records on without running them.
 
-use super::{Feed, Reading};
+use super::{Feed, Reading, way_in};
 use crate::doubts::Tally;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::{Form, Parser, Problem, Record, Step, Unusable, Whose, intake, jsonl};
-use std::rc::Rc;
+use pasc_traces::{Form, Parser, Problem, Record, Step, Unusable, Whose, jsonl};
 
 /// Gives only what both feeds have found. Doubts are warnings here.
 pub struct Records<'a> {
@@ -18,7 +17,7 @@ pub struct Records<'a> {
 
 impl<'a> Records<'a> {
     pub fn open(reading: &'a Reading, whose: Whose<'a>) -> Result<Records<'a>, Unusable> {
-        let open = intake::shared(Rc::new(intake::open));
+        let open = way_in();
         let feed = || Feed::open(reading, vec![whose], open.clone());
         let first = jsonl::first_ordinal(whose.program);
         Ok(Records {
@@ -38,38 +37,51 @@ impl<'a> Records<'a> {
 
     /// The next record; `None` at the end.
     pub fn read(&mut self) -> Result<Option<Record>, Problem> {
+        Ok(self.read_both()?.map(|[first, _]| first))
+    }
+
+    /// Each feed's copy of the next record.
+    fn read_both(&mut self) -> Result<Option<[Record; 2]>, Problem> {
         loop {
-            let step = match [0, 1].map(|side| self.step(side)) {
-                [first, second] if first == second => first,
+            let steps = match [0, 1].map(|side| self.step(side)) {
+                [Ok(first), Ok(second)] if first == second => Ok([first, second]),
+                [Err(first), Err(second)] if first == second => Err(first),
                 [Err(Problem::Broken(why)), _] | [_, Err(Problem::Broken(why))]
                     if why.is_out_of_memory() =>
                 {
                     Err(Problem::Broken(why))
                 }
-                _ => Err(Problem::Corrupted(format!(
-                    "{}: the trace was not read as it is in the file: a bit flipped in memory, or the file changed meanwhile; run it again",
-                    self.feed().place()
-                ))),
+                _ => Err(self.corrupted()),
             };
             self.feeds[1].doubts.clear();
             while let Some(doubt) = self.feeds[0].doubts.pop_front() {
                 self.warn(&doubt);
             }
-            match step? {
-                Step::Record(_, record) => return Ok(Some(record)),
-                Step::Skipped => {}
-                Step::End => {
+            match steps? {
+                [Step::Record(_, first), Step::Record(_, second)] => {
+                    return Ok(Some([first, second]));
+                }
+                [Step::End, Step::End] => {
                     self.tally.notes().for_each(say);
                     return Ok(None);
                 }
+                [Step::Skipped, Step::Skipped] => {}
+                _ => return Err(self.corrupted()),
             }
         }
     }
 
-    /// Like [`Records::read`], for a command that has the option `--skip-malformed`.
-    pub fn read_or_skip(&mut self, skips_malformed: bool) -> Result<Option<Record>, Failed> {
+    fn corrupted(&self) -> Problem {
+        Problem::Corrupted(format!(
+            "{}: the trace was not read as it is in the file: a bit flipped in memory, or the file changed meanwhile; run it again",
+            self.feed().place()
+        ))
+    }
+
+    /// Each feed's copy of the next record, for a command that has the option `--skip-malformed`.
+    pub fn read_or_skip(&mut self, skips_malformed: bool) -> Result<Option<[Record; 2]>, Failed> {
         loop {
-            match self.read() {
+            match self.read_both() {
                 Err(Problem::Malformed(text)) if skips_malformed => {
                     self.warn(&Doubt::new(Cause::Malformed, text));
                 }

@@ -5,8 +5,11 @@
 
 mod checked;
 mod rows;
+mod way_in;
 
 pub use checked::{Records, skippable};
+pub(crate) use way_in::for_both_sides;
+pub use way_in::way_in;
 
 use crate::options::files::Order;
 use pasc_traces::doubt::Doubt;

@@ -106,7 +106,7 @@ pub struct ProtectionArgs {
     /// Repair a damaged copy of the state, as a node does, instead of trapping
     #[arg(long, help_heading = FAULTS)]
     pub repair: bool,
-    /// Run each lane on its own physical core, to catch a core that miscalculates (Linux)
+    /// Read, run and print on each of two physical cores, to catch a core that miscalculates (Linux)
     #[arg(long, help_heading = FAULTS)]
     pub two_cores: bool,
 }

@@ -1,17 +1,15 @@
 //! Reads an input before the run does, to find out whether the state has it already.
 
-use crate::feed::{Reading, Source};
+use crate::feed::{Reading, Source, way_in};
 use crate::state::format::CountedFile;
 use pasc_console::exit::Failed;
-use pasc_console::interrupt;
 use pasc_host::guard::twice;
 use pasc_traces::bounded::Bounded;
-use pasc_traces::intake::{self, Opener, SystemFile};
+use pasc_traces::intake::Opener;
 use pasc_traces::{Files, Parser, Step, Whose, json, shown, unpack};
 use sha2::{Digest, Sha256};
 use std::io::{self, BufRead, Read};
 use std::path::Path;
-use std::rc::Rc;
 
 const MAX_PIPE_BYTES: usize = 1 << 30;
 const MAX_HEADER_BYTES: u64 = 1 << 20;
@@ -121,20 +119,17 @@ pub(super) fn keep_pipes(readings: [&mut Reading; 2]) -> Result<(), Failed> {
         let pipes = readings[side].files().filter(|path| is_pipe(path));
         Ok::<_, Failed>(Vec::from_iter(pipes.cloned()))
     })?;
-    let open = intake::shared(Rc::new(|path| {
-        if path.as_os_str() == "-" {
-            return Ok(Box::new(SystemFile::new(interrupt::stdin()?)?));
-        }
-        intake::open(path)
-    }));
-    for (first, second) in pipes[0].iter().zip(&pipes[1]) {
-        for (side, path) in [first, second].into_iter().enumerate() {
+    let open = way_in();
+    for index in 0..pipes[0].len() {
+        twice("an input", |side| {
+            let path = &pipes[side][index];
             let read = || {
                 Bounded::stream(open(path)?).read(MAX_PIPE_BYTES, "a pipe into a job with a state")
             };
             let bytes = read().map_err(|error| Failed::read(shown(path, "stdin"), &error))?;
             readings[side].pipes.insert(path.clone(), bytes.into());
-        }
+            Ok::<_, Failed>(())
+        })?;
     }
     Ok(())
 }

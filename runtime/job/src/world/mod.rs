@@ -10,7 +10,8 @@
 //! | the state replaces its file | the same, with the second side's header and the checksum of the state's second copy |
 //! | the run ends well | both sides have reached the end, and the machine code is unchanged |
 //!
-//! In `plain` mode there is only one side.
+//! In `plain` mode there is only one side. With `--two-cores`, the second side takes its steps on the core of lane B. So whatever makes or
+//! copies a side's bytes must run in [`agreed`] or [`twice`].
 
 mod losses;
 mod prompt;
@@ -215,23 +216,41 @@ impl<'a> World<'a> {
         if self.schedule().members[process].has_stopped {
             return Ok(());
         }
-        agreed(&mut self.sides, "an output", |side| {
+        // This only compares, so it is not worth a trip to the second core.
+        for side in &self.sides {
             if side.schedule.plan.mode != ModeName::Plain {
                 side.schedule.check_counts(&mut self.machines)?;
             }
-            side.print_changes(&mut self.machines)
-        })?;
-        if self.schedule().plan.delivery == Delivery::Withhold {
-            let frames = agreed(&mut self.sides, "an output", |side| {
-                Ok(std::mem::take(&mut side.withheld))
+        }
+        if self.sides.iter().any(Side::prints_changes) {
+            agreed(&mut self.sides, "an output", |side| {
+                side.print_changes(&mut self.machines)
             })?;
-            for frame in frames {
-                watcher.output(self.schedule(), &frame)?;
-            }
+        }
+        if self.schedule().plan.delivery == Delivery::Withhold {
+            self.show_withheld(watcher)?;
         }
         self.pass_on()?;
         self.write_full_buffers()?;
         watcher.after_input(self)
+    }
+
+    /// Gives the watcher each side's copy of the outputs.
+    fn show_withheld(&mut self, watcher: &mut dyn Watcher<'a>) -> Result<(), Failed> {
+        let [first, last] = self.first_and_last().map(|side| &side.withheld);
+        if first != last {
+            return Err(Damaged("an output").into());
+        }
+        for (first, last) in first.iter().zip(last) {
+            watcher.output(self.schedule(), [first, last])?;
+        }
+        self.sides.iter_mut().for_each(|side| side.withheld.clear());
+        Ok(())
+    }
+
+    /// In `plain` mode, they are the same side.
+    fn first_and_last(&self) -> [&Side<'a>; 2] {
+        [&self.sides[0], &self.sides[self.sides.len() - 1]]
     }
 
     /// Gives the process of the present input the limits for a report, or its usual ones.

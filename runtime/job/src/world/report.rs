@@ -140,9 +140,10 @@ impl<'a> World<'a> {
 
     /// Prints the closing line of `--checksums`.
     fn close(&mut self) -> Result<(), Failed> {
-        for side in &mut self.sides {
+        agreed(&mut self.sides, "an output", |side| {
             side.stdout.close(side.code());
-        }
+            Ok(())
+        })?;
         self.pass_on()?;
         self.flush()
     }

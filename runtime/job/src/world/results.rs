@@ -47,11 +47,12 @@ impl World<'_> {
     fn write_result(&mut self, index: usize) -> Result<(), Failed> {
         if let Some(draft) = &mut self.drafts[index] {
             draft.write(&self.sides[0].results[index].printed)?;
-            for side in &mut self.sides {
+            agreed(&mut self.sides, "a result", |side| {
                 let result = &mut side.results[index];
                 result.sum.add(&result.printed);
                 result.printed.clear();
-            }
+                Ok(())
+            })?;
         }
         Ok(())
     }
@@ -85,9 +86,10 @@ impl World<'_> {
     fn print_results(&mut self) -> Result<(), Failed> {
         for (index, result) in self.schedule().plan.results.iter().enumerate() {
             self.tell(format!("== {}", result.path.display()))?;
-            for side in &mut self.sides {
+            agreed(&mut self.sides, "a result", |side| {
                 side.stdout.printed.append(&mut side.results[index].printed);
-            }
+                Ok(())
+            })?;
             self.pass_on()?;
         }
         self.flush()

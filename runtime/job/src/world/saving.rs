@@ -20,8 +20,8 @@ const DAMAGED: Damaged = Damaged("the new state");
 impl<'a> World<'a> {
     /// What the first and the last side know of the state. In `plain` mode, they are the same side.
     fn carried(&self) -> Result<[&'a Carried; 2], Failed> {
-        let of = |side: usize| self.sides[side].schedule.plan.state.as_ref().ok_or(DAMAGED);
-        Ok([of(0)?, of(self.sides.len() - 1)?])
+        let [first, last] = self.schedules().map(|schedule| schedule.plan.state.as_ref());
+        Ok([first.ok_or(DAMAGED)?, last.ok_or(DAMAGED)?])
     }
 
     /// Writes the drafts of the new state and of its predecessor, and verifies them.

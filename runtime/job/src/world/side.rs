@@ -4,7 +4,6 @@
 //! and text, and the [world](super) carries out what both have proposed.
 
 use super::stats;
-use crate::commit::Sum;
 use crate::doubts::{self, Tally};
 use crate::feed::Feed;
 use crate::machine::{Machines, ended};
@@ -12,6 +11,7 @@ use crate::plan::{Delivery, Plan};
 use crate::printer::{Printer, Printing};
 use crate::schedule::{Action, Member, Schedule};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::sum::Sum;
 use pasc_host::timers::Timers;
 use pasc_traces::Whose;
 use pasc_traces::checksums::Stamper;
@@ -169,17 +169,16 @@ impl<'a> Side<'a> {
         self.schedule.doubt(Cause::InvalidDate, text);
     }
 
-    /// Prints what has changed in the states since the last call, if that was asked for.
-    #[inline]
-    pub(super) fn print_changes(&mut self, machines: &mut Machines) -> Result<(), Failed> {
-        if self.schedule.plan.reports.state_changes {
-            self.print_changed_states(machines)?;
-        }
-        Ok(())
+    pub(super) fn prints_changes(&self) -> bool {
+        self.schedule.plan.reports.state_changes
     }
 
+    /// Prints what has changed in the states since the last call, if that was asked for.
     #[inline(never)]
-    fn print_changed_states(&mut self, machines: &mut Machines) -> Result<(), Failed> {
+    pub(super) fn print_changes(&mut self, machines: &mut Machines) -> Result<(), Failed> {
+        if !self.prints_changes() {
+            return Ok(());
+        }
         let Schedule {
             plan,
             members,

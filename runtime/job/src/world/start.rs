@@ -2,6 +2,7 @@
 
 use super::side::Side;
 use super::{Watcher, World, prompt, results};
+use crate::feed::for_both_sides;
 use crate::machine::{Process, Subject, not_started, resume, start};
 use crate::plan::Plan;
 use crate::resume::Start;
@@ -9,11 +10,12 @@ use crate::state::Carried;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt::Deferred;
 use pasc_console::output::Standard;
+use pasc_console::pause;
 use pasc_console::progress::Progress;
 use pasc_console::report::say;
 use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, twice};
-use pasc_traces::intake::{self, Opener};
+use pasc_traces::intake::Opener;
 use pasc_vm::extension::observer;
 use pasc_vm::process::Failure;
 use pasc_vm::record::stream::Image;
@@ -64,7 +66,9 @@ pub fn run<'a>(
         since: Instant::now(),
     };
     let _deferred = world.role.defers_interrupt.then(Deferred::begin);
+    pause::for_injector();
     let ended = world.feed(watcher.as_mut());
+    pause::for_injector();
     Ok(world.finish(ended, watcher.as_mut()))
 }
 
@@ -78,7 +82,7 @@ fn open_sides<'a>(
     if plans[0].mode == ModeName::Plain {
         return Ok(vec![Side::open(&plans[0], open)?]);
     }
-    let open = intake::shared(open);
+    let open = for_both_sides(open);
     let mut sides = Vec::new();
     twice("an input", |side| {
         Side::open(&plans[side], open.clone()).map(|opened| sides.push(opened))

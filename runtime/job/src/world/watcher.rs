@@ -52,8 +52,8 @@ pub trait Watcher<'a> {
     /// Whether a rejection is expected, and so no doubt.
     fn expects(&mut self, schedule: &Schedule, rejection: &Rejection) -> Result<bool, Failed>;
 
-    /// Takes a frame, if the plan withholds the outputs.
-    fn output(&mut self, schedule: &Schedule, frame: &[u8]) -> Result<(), Failed>;
+    /// Takes each side's copy of a frame, if the plan withholds the outputs.
+    fn output(&mut self, schedule: &Schedule, frames: [&[u8]; 2]) -> Result<(), Failed>;
 
     /// Can end the run with [`World::stop_early`].
     fn after_input(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
@@ -72,6 +72,11 @@ pub trait Watcher<'a> {
 impl<'a> World<'a> {
     pub fn schedule(&self) -> &Schedule<'a> {
         &self.sides[0].schedule
+    }
+
+    /// The schedule of each side. In `plain` mode, both are the same.
+    pub fn schedules(&self) -> [&Schedule<'a>; 2] {
+        self.first_and_last().map(|side| &side.schedule)
     }
 
     pub fn parts(&mut self) -> (&Schedule<'a>, &mut Machines<'a>) {

@@ -5,6 +5,7 @@
 
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
+use pasc_host::cores::on_second_core;
 use pasc_lang::{MAX_MODULES, MAX_SOURCE_BYTES, SourceFile};
 use pasc_traces::bounded::read_text;
 use std::ffi::OsStr;
@@ -25,8 +26,10 @@ fn source([name, again]: [String; 2], path: &Path, text: String) -> SourceFile {
     if path.metadata().is_ok_and(|found| !found.is_file()) {
         return source;
     }
-    let text = read(path).unwrap_or_default();
-    source.read_again(&SourceFile::new(again, text))
+    on_second_core(|| {
+        let text = read(path).unwrap_or_default();
+        source.read_again(&SourceFile::new(again, text))
+    })
 }
 
 fn read(path: &Path) -> io::Result<String> {

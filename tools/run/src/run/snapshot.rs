@@ -1,4 +1,6 @@
 //! Compares a run with the file of `--expect`, and replaces that file if the change is accepted.
+//!
+//! Like a result, the new file gets the first side's lines, and must have the checksum of the second side's when it is read back.
 
 use super::input::PresentInput;
 use pasc_console::exit::{Code, Failed};
@@ -6,6 +8,7 @@ use pasc_console::file_kind::FileKind;
 use pasc_console::output::{Target, protect_inputs};
 use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
+use pasc_host::cores::on_second_core;
 use pasc_job::schedule::Schedule;
 use pasc_snapshots::difference::Style;
 use pasc_snapshots::expected::{
@@ -54,8 +57,8 @@ pub(super) struct Snapshot<'a> {
     new: Option<Target>,
     /// The options that the file records, if they are not those of this run.
     other_options: Option<String>,
-    /// The line of an event, which waits for its first effect.
-    event: Option<String>,
+    /// Each side's line of an event, which waits for its first effect.
+    event: Option<[String; 2]>,
 }
 
 /// How a comparison has ended, unless it has failed.
@@ -103,7 +106,7 @@ impl<'a> Snapshot<'a> {
         }
         if review.may_accept() {
             snapshot.new = Some(Target::replace(path)?);
-            snapshot.write(&Header::line(&settings.options))?;
+            snapshot.write_formatted(|_, _| Ok(Header::line(&settings.options)))?;
         } else {
             inputs::note(path);
         }
@@ -186,19 +189,32 @@ impl<'a> Snapshot<'a> {
     }
 
     /// Takes the input that is about to run.
-    pub(super) fn input(&mut self, schedule: &Schedule) -> Result<(), Failed> {
-        if self.is_exact() {
-            match schedule.input_line() {
-                (Kind::Event, line) => self.event = Some(line),
-                (kind, line) => self.take_input(kind, &line, schedule)?,
-            }
+    pub(super) fn input(&mut self, [schedule, second]: [&Schedule; 2]) -> Result<(), Failed> {
+        if !self.is_exact() {
+            return Ok(());
+        }
+        let (kind, line) = schedule.input_line();
+        // Only a new file needs the second side's line.
+        let mut lines = [line, String::new()];
+        if self.may_accept() {
+            (_, lines[1]) = on_second_core(|| second.input_line());
+        }
+        match kind {
+            Kind::Event => self.event = Some(lines),
+            kind => self.take_input(kind, &lines, schedule)?,
         }
         Ok(())
     }
 
-    fn take_input(&mut self, kind: Kind, line: &str, schedule: &Schedule) -> Result<(), Failed> {
+    fn take_input(
+        &mut self,
+        kind: Kind,
+        lines: &[String; 2],
+        schedule: &Schedule,
+    ) -> Result<(), Failed> {
         self.event = None;
-        let line = &self.write_formatted(|format| Ok(format.line(schedule.whose(), line)))?;
+        let line = &self
+            .write_formatted(|side, format| Ok(format.line(schedule.whose(), &lines[side])))?;
         self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.input(kind, line, schedule.cause()),
             _ => Ok(()),
@@ -206,23 +222,23 @@ impl<'a> Snapshot<'a> {
     }
 
     fn begin_effect(&mut self, schedule: &Schedule) -> Result<(), Failed> {
-        self.event
-            .take()
-            .map_or(Ok(()), |line| self.take_input(Kind::Event, &line, schedule))
+        self.event.take().map_or(Ok(()), |lines| {
+            self.take_input(Kind::Event, &lines, schedule)
+        })
     }
 
-    pub(super) fn output(&mut self, line: &str, schedule: &Schedule) -> Result<(), Failed> {
+    pub(super) fn output(&mut self, lines: [&str; 2], schedule: &Schedule) -> Result<(), Failed> {
         self.begin_effect(schedule)?;
         // One new output would change the checksums of all later ones.
-        let (bare, _) = split_checksum(line);
+        let bare = |side: usize| split_checksum(lines[side]).0;
         let bare = if self.is_exact() {
-            self.write_formatted(|format| Ok(format.line(schedule.whose(), &bare)))?
+            self.write_formatted(|side, format| Ok(format.line(schedule.whose(), &bare(side))))?
         } else {
-            bare
+            bare(0)
         };
         self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.output(&bare),
-            Comparison::Loose(loose, _) => loose.take(line),
+            Comparison::Loose(loose, _) => loose.take(lines[0]),
             Comparison::None => Ok(()),
         })
     }
@@ -234,7 +250,7 @@ impl<'a> Snapshot<'a> {
         schedule: &Schedule,
     ) -> Result<bool, Failed> {
         self.begin_effect(schedule)?;
-        self.write_formatted(|format| Ok(failure.line(format)))?;
+        self.write_formatted(|_, format| Ok(failure.line(format)))?;
         self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.failure(failure),
             Comparison::Loose(loose, _) => loose.take_failure(failure),
@@ -245,9 +261,9 @@ impl<'a> Snapshot<'a> {
     /// Takes the lines of the final states, which `lines` writes in any format.
     pub(super) fn states(
         &mut self,
-        lines: impl FnMut(Format) -> Result<String, Failed>,
+        mut lines: impl FnMut(Format) -> Result<String, Failed>,
     ) -> Result<(), Failed> {
-        let lines = self.write_formatted(lines)?;
+        let lines = self.write_formatted(|_, format| lines(format))?;
         let Comparison::Exact(exact) = &mut self.comparison else {
             return Ok(());
         };
@@ -255,28 +271,28 @@ impl<'a> Snapshot<'a> {
         compared.or_else(|problem| self.give_up(problem))
     }
 
-    fn write(&mut self, line: &str) -> Result<(), Failed> {
-        self.write_formatted(|_| Ok(line.to_owned())).map(drop)
-    }
-
-    /// Returns the lines in the format of the comparison.
+    /// `lines` makes the lines of a side in a format. Returns those of the first side, in the format of the comparison.
     fn write_formatted(
         &mut self,
-        mut lines: impl FnMut(Format) -> Result<String, Failed>,
+        mut lines: impl FnMut(usize, Format) -> Result<String, Failed>,
     ) -> Result<String, Failed> {
         let written = |format: Format, lines: &str| {
             String::from_iter(lines.lines().map(|line| format.written(line) + "\n"))
         };
-        let compared = lines(self.format)?;
+        let compared = lines(0, self.format)?;
         if let Some(transcript) = self.settings.transcript {
             transcript.borrow_mut().text += &written(self.format, &compared);
         }
         if let Some(new) = &mut self.new {
             let newest = match self.format {
                 Format::Readable => &compared,
-                Format::Plain => &lines(Format::Readable)?,
+                Format::Plain => &lines(0, Format::Readable)?,
             };
-            new.write(written(Format::Readable, newest).as_bytes())?;
+            let first = written(Format::Readable, newest);
+            let second = on_second_core(|| {
+                lines(1, Format::Readable).map(|lines| written(Format::Readable, &lines))
+            })?;
+            new.write_both([first.as_bytes(), second.as_bytes()])?;
         }
         Ok(compared)
     }

@@ -158,7 +158,7 @@ impl<'a> Watcher<'a> for Watchers<'a> {
             })?;
         }
         match &mut self.snapshot {
-            Some(snapshot) => snapshot.input(schedule),
+            Some(snapshot) => snapshot.input(world.schedules()),
             None => Ok(()),
         }
     }
@@ -208,18 +208,18 @@ impl<'a> Watcher<'a> for Watchers<'a> {
         snapshot.failure(&failure, schedule)
     }
 
-    fn output(&mut self, schedule: &Schedule, frame: &[u8]) -> Result<(), Failed> {
+    fn output(&mut self, schedule: &Schedule, frames: [&[u8]; 2]) -> Result<(), Failed> {
         let Some(snapshot) = &mut self.snapshot else {
             return Ok(());
         };
-        let [line, _] = pasc_host::guard::twice("an output", |_| {
+        let lines = pasc_host::guard::twice("an output", |side| {
             Ok::<_, Damaged>(jsonl::output_line(
                 schedule.whose(),
-                frame,
+                frames[side],
                 schedule.members.len() > 1,
             ))
         })?;
-        snapshot.output(line.trim_end(), schedule)
+        snapshot.output(lines.each_ref().map(|line| line.trim_end()), schedule)
     }
 
     fn after_input(&mut self, world: &mut World<'a>) -> Result<(), Failed> {

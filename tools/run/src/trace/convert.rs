@@ -7,6 +7,7 @@ use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
+use pasc_job::code_check;
 use pasc_job::feed::{Reading, Records};
 use pasc_traces::{Form, Whose};
 use pasc_vm::program::marks::Marks;
@@ -48,8 +49,8 @@ pub fn convert_files(
     }
     let mut writer = Writer::create(output, whose, other)?;
     let mut progress = Progress::of("record");
-    while let Some(record) = reader.read_or_skip(skips_malformed)? {
-        writer.write(&record)?;
+    while let Some(records) = reader.read_or_skip(skips_malformed)? {
+        writer.write_both(&records)?;
         if writer.is_closed() {
             return Ok(Code::Done);
         }
@@ -63,5 +64,6 @@ pub fn convert_files(
             count_grouped(remarks.defaults, "empty value")
         ));
     }
+    code_check::check()?;
     writer.finish_and_report(output)
 }

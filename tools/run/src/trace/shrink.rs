@@ -76,7 +76,9 @@ impl Reduction<'_> {
         let whose = self.plan.subjects[0].whose();
         let mut reader = Records::open(&self.plan.reading, whose)?;
         let mut kept = Kept::default();
-        while let Some(record) = reader.read_or_skip(self.plan.policy.allows(Cause::Malformed))? {
+        while let Some([record, _]) =
+            reader.read_or_skip(self.plan.policy.allows(Cause::Malformed))?
+        {
             kept.push(record, reader.feed())?;
         }
         let mut records = kept.records;

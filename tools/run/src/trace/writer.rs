@@ -3,46 +3,73 @@
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Target;
 use pasc_console::report::{count, say};
+use pasc_host::guard::both;
 use pasc_traces::{Form, Record, Whose, frames, jsonl, shown};
 use std::path::Path;
 
 /// A trace that is being written; the file is whole or as before.
 pub(crate) struct Writer<'p> {
     out: Target,
+    /// One for each side.
+    encoders: [Encoder<'p>; 2],
+    /// Records so far.
+    records: usize,
+}
+
+struct Encoder<'p> {
     form: Form,
     codec: jsonl::Codec<'p>,
     buffer: Vec<u8>,
-    /// Records so far.
-    records: usize,
+}
+
+impl Encoder<'_> {
+    fn header(&self) -> Vec<u8> {
+        match self.form {
+            Form::Jsonl => Vec::new(),
+            Form::Frames => frames::header().to_vec(),
+        }
+    }
+
+    fn encode(&mut self, record: &Record) -> &[u8] {
+        match self.form {
+            Form::Jsonl => self.buffer = self.codec.write(record).into_bytes(),
+            Form::Frames => {
+                self.buffer.clear();
+                frames::write_record(record, &mut self.buffer);
+            }
+        }
+        &self.buffer
+    }
 }
 
 impl<'p> Writer<'p> {
     /// The form is the one that the name of the file tells, else this one.
     pub(crate) fn create(path: &Path, whose: Whose<'p>, form: Form) -> Result<Writer<'p>, Failed> {
-        let form = Form::of_name(path).unwrap_or(form);
-        let mut out = Target::create(path)?;
-        if form == Form::Frames {
-            out.write(&frames::header())?;
-        }
-        Ok(Writer {
-            out,
-            form,
+        let encoders = both(|_| Encoder {
+            form: Form::of_name(path).unwrap_or(form),
             codec: jsonl::Codec::new(whose),
             buffer: Vec::new(),
+        });
+        let mut out = Target::create(path)?;
+        out.write_both([&encoders[0].header(), &encoders[1].header()])?;
+        Ok(Writer {
+            out,
+            encoders,
             records: 0,
         })
     }
 
     pub(crate) fn write(&mut self, record: &Record) -> Result<(), Failed> {
         self.records += 1;
-        match self.form {
-            Form::Jsonl => self.out.write(self.codec.write(record).as_bytes()),
-            Form::Frames => {
-                self.buffer.clear();
-                frames::write_record(record, &mut self.buffer);
-                self.out.write(&self.buffer)
-            }
-        }
+        self.out.write(self.encoders[0].encode(record))
+    }
+
+    /// Like [`Writer::write`], for a record that two sides have read. Each encodes its own copy.
+    pub(crate) fn write_both(&mut self, records: &[Record; 2]) -> Result<(), Failed> {
+        self.records += 1;
+        let [first, second] = &mut self.encoders;
+        self.out
+            .write_both([first.encode(&records[0]), second.encode(&records[1])])
     }
 
     /// Whether nobody reads any more.

@@ -47,8 +47,16 @@ pub fn open(path: &Path) -> io::Result<Box<dyn Source>> {
     Ok(Box::new(SystemFile::new(File::open(path)?)?))
 }
 
+/// Runs work where the second parser runs, which can be another core.
+pub type ForSecond = fn(&mut dyn FnMut());
+
 /// An opener for two parsers that take turns. The first to ask for a file opens it for both.
 pub fn shared(open: Opener) -> Opener {
+    shared_with(open, |work| work())
+}
+
+/// Like [`shared`], but only `for_second` touches the second parser's bytes.
+pub fn shared_with(open: Opener, for_second: ForSecond) -> Opener {
     let waiting: RefCell<Option<(PathBuf, Tap)>> = RefCell::default();
     Rc::new(move |path| {
         if let Some((_, tap)) = waiting.take().filter(|(opened, _)| opened == path) {
@@ -57,6 +65,7 @@ pub fn shared(open: Opener) -> Opener {
         let intake = Rc::new(RefCell::new(Intake {
             source: open(path)?,
             copies: [Queue::new(), Queue::new()],
+            for_second,
         }));
         let [first, second] = [0, 1].map(|side| Tap {
             intake: intake.clone(),
@@ -70,6 +79,7 @@ pub fn shared(open: Opener) -> Opener {
 struct Intake {
     source: Box<dyn Source>,
     copies: [Queue; 2],
+    for_second: ForSecond,
 }
 
 /// The bytes that one parser has not taken yet.
@@ -115,7 +125,9 @@ impl Intake {
     /// Asks the source for more. An end or an error must show in two calls in a row, one for each copy.
     fn fetch(&mut self) {
         let [first, second] = &mut self.copies;
-        let counts = match self.source.peek(&mut second.buffer) {
+        let mut peeked = None;
+        (self.for_second)(&mut || peeked = self.source.peek(&mut second.buffer));
+        let counts = match peeked {
             // A failure here leaves the first parser without bytes that the second one has, so they will differ.
             Some(Ok(peeked @ 1..)) => [
                 self.source
@@ -139,7 +151,9 @@ impl Intake {
                 end => return self.end_both(&end),
             },
         };
-        match (first.piece(counts[0]), second.piece(counts[1])) {
+        let mut second_piece = Ok(Vec::new());
+        (self.for_second)(&mut || second_piece = second.piece(counts[1]));
+        match (first.piece(counts[0]), second_piece) {
             (Ok(read), Ok(peeked)) if self.source.was_modified() && read != peeked => {
                 self.end_both(&Err(io::Error::other(
                     "the file was overwritten while it was read",

@@ -80,12 +80,16 @@ impl fmt::Display for Fault {
     }
 }
 
-/// Fails if the process ends first, or has nothing to hit.
+/// Fails if the process ends or pauses first, or has nothing to hit.
 pub(super) fn inject(
     process: &mut Process,
     target: Target,
     random: &mut Random,
 ) -> io::Result<Fault> {
+    if process.has_ended() {
+        // Another process may have its id by now.
+        return Err(ErrorKind::NotFound.into());
+    }
     let id = process.id;
     ptrace::seize(id, Options::PTRACE_O_EXITKILL)?;
     ptrace::interrupt(id)?;
@@ -97,9 +101,8 @@ pub(super) fn inject(
 /// Waits until a process stops, and returns its registers.
 fn wait_for_stop(process: &mut Process) -> io::Result<Registers> {
     match process.wait()? {
-        WaitStatus::PtraceEvent(..) | WaitStatus::Stopped(_, Signal::SIGTRAP) => {
-            Ok(ptrace::getregs(process.id)?)
-        }
+        WaitStatus::PtraceEvent(_, Signal::SIGTRAP, _)
+        | WaitStatus::Stopped(_, Signal::SIGTRAP) => Ok(ptrace::getregs(process.id)?),
         _ => Err(ErrorKind::NotFound.into()),
     }
 }

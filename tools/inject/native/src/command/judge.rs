@@ -142,7 +142,7 @@ mod tests {
             files: Default::default(),
             stderr: String::new(),
             took: Default::default(),
-            processor_time: Default::default(),
+            parts: Vec::new(),
         }
     }
 

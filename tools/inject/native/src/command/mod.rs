@@ -1,14 +1,16 @@
 //! Flips one bit anywhere in a whole command, such as `pasc run`, and judges only its stdout, its files and its exit code.
 //!
-//! Each fault gets a new process in a sandbox, which is stopped after a random time. A seed therefore chooses the same kinds of faults
-//! each time, but not the same instructions, and a single fault cannot be repeated. The report describes each failure instead.
+//! Each fault gets a new process in a sandbox, which is stopped at a random time in one [`Part`] of the run. A seed therefore chooses
+//! the same targets each time, but not the same instructions, and a single fault cannot be repeated. The report describes each failure instead.
 
 mod flip;
 mod judge;
+mod part;
 mod process;
 
 pub use flip::Target;
 pub use judge::Outcome;
+pub use part::Part;
 
 use crate::error::NativeError;
 use crate::host::{sandbox, system, unconfined};
@@ -21,7 +23,7 @@ use std::path::PathBuf;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-/// How many runs in a row may end before their fault.
+/// How many runs in a row may miss their fault, because the part that it aims at ends first.
 const MAX_MISSED: u32 = 200;
 const WORKER_STACK_BYTES: usize = 2 << 20;
 
@@ -48,6 +50,8 @@ pub fn scratch_folder() -> PathBuf {
 /// One run with a fault.
 pub struct Trial {
     pub target: Target,
+    /// `None` if the command does not pause between its parts, as with an earlier release.
+    pub part: Option<Part>,
     pub outcome: Outcome,
     /// The fault and its effect, if the outcome deserves a look.
     pub details: Option<String>,
@@ -85,8 +89,8 @@ pub fn run(
 struct Worker<'s> {
     launcher: Launcher<'s>,
     reference: Ended,
-    /// The latest time for a fault. It follows the length of a run, which changes with the computer's load.
-    horizon: Duration,
+    /// The latest time for a fault in each part. It follows the length of that part, which changes with the computer's load.
+    horizons: Vec<Duration>,
 }
 
 impl<'s> Worker<'s> {
@@ -98,7 +102,7 @@ impl<'s> Worker<'s> {
         };
         entered.map_err(unconfined)?;
         let mut launcher = Launcher::new(settings)?;
-        let first = launcher.run(|_| ())?.0;
+        let first = launcher.run(0, |_| ())?.0;
         // A run without result files also reaches its end if a handler fails, and then exits 3.
         if first.code() != Some(0) && (first.code() != Some(3) || settings.writes_files) {
             return Err(NativeError::NotRight(format!(
@@ -111,7 +115,7 @@ impl<'s> Worker<'s> {
             let why = "the run prints nothing, so there is nothing to judge; add `-- --state` to print its state";
             return Err(NativeError::NoFault(why.to_owned()));
         }
-        let reference = launcher.run(|_| ())?.0;
+        let reference = launcher.run(0, |_| ())?.0;
         if judge::outcome(&first, &reference) != Outcome::Masked {
             return Err(NativeError::NotTheSame(judge::difference(
                 &first, &reference,
@@ -120,26 +124,30 @@ impl<'s> Worker<'s> {
         launcher.limit_by(&reference);
         Ok(Worker {
             launcher,
-            horizon: reference.took,
+            horizons: Vec::from_iter(reference.parts.iter().map(|part| part.took)),
             reference,
         })
     }
 
     fn inject(&mut self, target: Target, random: &mut Random) -> Result<Trial, NativeError> {
+        let has_parts = self.horizons.len() == Part::ALL.len();
         let mut last_miss = String::new();
         for _ in 0..MAX_MISSED {
-            let delay = Duration::from_nanos(random.below(self.horizon.as_nanos() as u64 + 1));
-            let (ended, flipped) = self.launcher.run(|process| {
+            // Each attempt draws its own part, because a part can be too short to hit.
+            let part = has_parts.then(|| Part::draw(random));
+            let index = part.map_or(0, |part| part as usize);
+            let horizon = &mut self.horizons[index];
+            let delay = Duration::from_nanos(random.below(horizon.as_nanos() as u64 + 1));
+            let (ended, flipped) = self.launcher.run(index, |process| {
                 std::thread::sleep(delay);
-                flip::inject(process, target, random)
+                flip::inject(process, target, random).inspect_err(|_| process.kill())
             })?;
-            // These factors balance when one fault in eleven comes too late, so the end of a run is covered too.
+            // These factors balance when one fault in eleven comes too late, so the end of a part is covered too.
             let factor = if flipped.is_ok() { 1.005 } else { 0.95 };
             // On a busy computer, this thread often wakes too late whatever the delay. That must not crowd all faults into the start.
-            self.horizon = self
-                .horizon
+            *horizon = horizon
                 .mul_f64(factor)
-                .max(self.reference.processor_time);
+                .max(self.reference.parts[index].processor_time);
             match flipped {
                 Ok(fault) => {
                     let outcome = judge::outcome(&self.reference, &ended);
@@ -148,6 +156,7 @@ impl<'s> Worker<'s> {
                     let details = (outcome >= Outcome::OtherError).then(describe);
                     return Ok(Trial {
                         target,
+                        part,
                         outcome,
                         details,
                     });

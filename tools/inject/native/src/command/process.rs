@@ -12,6 +12,7 @@ use nix::errno::Errno;
 use nix::libc;
 use nix::sys::memfd::{MFdFlags, memfd_create};
 use nix::sys::resource::{Resource, setrlimit};
+use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
 use seccompiler::BpfProgram;
@@ -38,8 +39,17 @@ pub(super) struct Launcher<'s> {
 pub(super) struct Process {
     pub(super) id: Pid,
     end: Option<WaitStatus>,
-    /// Known once it has ended.
+    /// Up to its last stop, or its end.
     processor_time: Duration,
+    /// The parts of the run that are over.
+    parts: Vec<Length>,
+    part_start: Instant,
+}
+
+/// How long a part of a run has taken.
+pub(super) struct Length {
+    pub(super) took: Duration,
+    pub(super) processor_time: Duration,
 }
 
 impl Process {
@@ -52,15 +62,55 @@ impl Process {
         // SAFETY: the structure has only integers, for which zero is valid.
         let mut usage: libc::rusage = unsafe { std::mem::zeroed() };
         // SAFETY: both pointers are valid for the kernel to write to.
-        Errno::result(unsafe { libc::wait4(self.id.as_raw(), &raw mut raw, 0, &raw mut usage) })?;
+        Errno::result(unsafe {
+            libc::wait4(
+                self.id.as_raw(),
+                &raw mut raw,
+                libc::WUNTRACED,
+                &raw mut usage,
+            )
+        })?;
         let status = WaitStatus::from_raw(self.id, raw)?;
+        let times = [usage.ru_utime, usage.ru_stime];
+        let micros = times.map(|time| time.tv_sec * 1_000_000 + time.tv_usec);
+        self.processor_time = Duration::from_micros((micros[0] + micros[1]).cast_unsigned());
         if let WaitStatus::Exited(..) | WaitStatus::Signaled(..) = status {
-            let times = [usage.ru_utime, usage.ru_stime];
-            let micros = times.map(|time| time.tv_sec * 1_000_000 + time.tv_usec);
-            self.processor_time = Duration::from_micros((micros[0] + micros[1]).cast_unsigned());
             self.end = Some(status);
         }
         Ok(status)
+    }
+
+    /// Waits until the present part of the run is over, and starts the next one.
+    fn finish_part(&mut self) -> nix::Result<()> {
+        self.wait()?;
+        let earlier = self.parts.iter().map(|part| part.processor_time).sum();
+        self.parts.push(Length {
+            took: self.part_start.elapsed(),
+            processor_time: self.processor_time.saturating_sub(earlier),
+        });
+        self.part_start = Instant::now();
+        match self.end {
+            Some(_) => Ok(()),
+            None => kill(self.id, Signal::SIGCONT),
+        }
+    }
+
+    fn finish(&mut self) -> nix::Result<WaitStatus> {
+        while !self.has_ended() {
+            self.finish_part()?;
+        }
+        self.wait()
+    }
+
+    pub(super) fn has_ended(&self) -> bool {
+        self.end.is_some()
+    }
+
+    pub(super) fn kill(&self) {
+        if !self.has_ended() {
+            // If this fails, the run only takes longer.
+            let _ = kill(self.id, Signal::SIGKILL);
+        }
     }
 }
 
@@ -72,7 +122,7 @@ pub(super) struct Ended {
     /// Only for reports.
     pub(super) stderr: String,
     pub(super) took: Duration,
-    pub(super) processor_time: Duration,
+    pub(super) parts: Vec<Length>,
 }
 
 impl Ended {
@@ -109,9 +159,10 @@ impl<'s> Launcher<'s> {
         self.processor_seconds = (reference.took * SLOWDOWN).as_secs() + 1;
     }
 
-    /// Runs the command to its end, and calls `meanwhile` once it has started.
+    /// Runs the command to its end, and calls `meanwhile` once the part with this index has started.
     pub(super) fn run<T>(
         &self,
+        part: usize,
         meanwhile: impl FnOnce(&mut Process) -> T,
     ) -> Result<(Ended, T), NativeError> {
         let file = || {
@@ -123,7 +174,7 @@ impl<'s> Launcher<'s> {
         let child = self.spawn(&files).map_err(|error| {
             NativeError::Executable(self.settings.executable.display().to_string(), error.kind())
         })?;
-        self.follow(child, files, meanwhile)
+        self.follow(child, files, part, meanwhile)
             .map_err(system("follow the run"))
     }
 
@@ -148,13 +199,14 @@ impl<'s> Launcher<'s> {
         // SAFETY: the closure only makes system calls; it neither allocates nor locks.
         unsafe { command.pre_exec(limit) };
         sandbox::confine(&mut command, &self.filter);
-        command.spawn()
+        command.env(pasc_console::pause::VARIABLE, "1").spawn()
     }
 
     fn follow<T>(
         &self,
         child: Child,
         [stdout, stderr]: [File; 2],
+        part: usize,
         meanwhile: impl FnOnce(&mut Process) -> T,
     ) -> io::Result<(Ended, T)> {
         let started = Instant::now();
@@ -162,6 +214,8 @@ impl<'s> Launcher<'s> {
             id: Pid::from_raw(child.id().cast_signed()),
             end: None,
             processor_time: Duration::ZERO,
+            parts: Vec::new(),
+            part_start: started,
         };
         let (result, status) = std::thread::scope(|scope| {
             if let (Some(input), Some(mut to), Some(from)) =
@@ -171,11 +225,12 @@ impl<'s> Launcher<'s> {
                 scope.spawn(move || to.write_all(input));
                 scope.spawn(|| io::copy(&mut from.take(self.output_bytes), &mut &stdout));
             }
-            (meanwhile(&mut process), process.wait())
+            let reached = (0..part).try_for_each(|_| process.finish_part());
+            (meanwhile(&mut process), reached.and(process.finish()))
         });
         let ended = Ended {
             took: started.elapsed(),
-            processor_time: process.processor_time,
+            parts: process.parts,
             status: status?,
             stdout: contents(stdout)?,
             files: if self.settings.writes_files {

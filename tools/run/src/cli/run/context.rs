@@ -49,9 +49,6 @@ pub(super) fn run_reviewed(both: [&Request; 2], context: &Context) -> Result<Cod
     if let Some(conflict) = request.conflict() {
         return Err(Failed::usage(conflict));
     }
-    if protection.two_cores {
-        context.node.use_two_cores()?;
-    }
     load::keep_debug();
     if let [mode] = *protection.modes() {
         return run_in(mode, both, context);

@@ -23,7 +23,8 @@ use describe::Request;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_console::review::Review;
-use pasc_host::guard::twice;
+use pasc_host::cores::{self, NoSecondCore};
+use pasc_host::guard::{Damaged, twice};
 use pasc_job::code_check;
 use pasc_job::machine::Subject;
 use pasc_job::options::{FAULTS, JobArgs, assignment};
@@ -174,9 +175,6 @@ pub struct SavedState<'a> {
 
 /// The options that need the code of a node, on which this crate does not depend.
 pub trait NodeSupport {
-    /// Acts on `--two-cores`.
-    fn use_two_cores(&self) -> Result<(), Failed>;
-
     /// Also gives the process the settings that belong to that state, unless the options name others.
     fn read_state(&self, saved: &SavedState, subject: &mut Subject) -> Result<Contents, Failed>;
 
@@ -184,10 +182,13 @@ pub trait NodeSupport {
     fn check_cluster_file(&self, path: &Path) -> Result<(), Failed>;
 }
 
-/// Takes the results of parsing the command line twice, one for each side of the run.
-pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> {
+/// Parses the command line once more, because each side of a run has its own arguments.
+pub type ParseAgain<'a> = &'a dyn Fn() -> Result<RunArgs, Failed>;
+
+pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<Code, Failed> {
+    let both = [args, &parse()?];
     let compare = || twice("an argument", |side| Ok::<_, Failed>(both[side]));
-    let [args, _] = compare()?;
+    compare()?;
     if args.options.protection.mode != [ModeName::Plain] {
         code_check::start();
     }
@@ -197,6 +198,10 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
     }
     let requests = twice("an argument", |side| Request::new(both[side]))?;
     let [request, _] = &requests;
+    let wants_two_cores = |request: &Request| request.job.args.protection.two_cores;
+    if requests.iter().any(wants_two_cores) && request.conflict().is_none() {
+        use_two_cores(request, parse)?;
+    }
     if let Some(note) = recorded::forgotten(request) {
         say(note);
     }
@@ -213,6 +218,23 @@ pub fn run(both: [&RunArgs; 2], node: &dyn NodeSupport) -> Result<Code, Failed> 
         say(dry_run_note(args, &file.path));
     }
     pasc_job::world::confirm_success(ended).map_err(|failed| recorded::explain(failed, request))
+}
+
+/// One core may have made both requests so far, so each core makes the request again.
+fn use_two_cores(request: &Request, parse: ParseAgain) -> Result<(), Failed> {
+    cores::use_two_cores_for_sides().map_err(|why| match why {
+        NoSecondCore::NoThread(error) => Failed::io(format!(
+            "`--two-cores` cannot start a thread: {error}; raise the limits on memory and threads"
+        )),
+        NoSecondCore::Impossible(why) => {
+            Failed::usage(format!("`--two-cores` is not possible here: {why}"))
+        }
+    })?;
+    let [again, _] = twice("an argument", |_| Request::new(&parse()?))?;
+    if again != *request {
+        return Err(Damaged("an argument").into());
+    }
+    Ok(())
 }
 
 fn dry_run_note(args: &RunArgs, job: &Path) -> String {

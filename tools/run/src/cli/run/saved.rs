@@ -166,10 +166,6 @@ impl NoNode {
 }
 
 impl NodeSupport for NoNode {
-    fn use_two_cores(&self) -> Result<(), Failed> {
-        Err(NoNode::needs_pasc("has no `--two-cores`"))
-    }
-
     fn read_state(&self, _: &SavedState, _: &mut Subject) -> Result<Contents, Failed> {
         Err(NoNode::needs_pasc("has no `--from`"))
     }

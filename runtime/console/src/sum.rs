@@ -1,0 +1,33 @@
+//! The checksum with which a file is compared when it is read back.
+
+use crc32fast::Hasher;
+use std::io::{self, Write};
+
+/// The length and the checksum of some bytes.
+#[derive(Default)]
+pub struct Sum {
+    bytes: u64,
+    crc: Hasher,
+}
+
+impl Sum {
+    pub fn add(&mut self, bytes: &[u8]) {
+        self.bytes += bytes.len() as u64;
+        self.crc.update(bytes);
+    }
+
+    pub fn value(&self) -> (u64, u32) {
+        (self.bytes, self.crc.clone().finalize())
+    }
+}
+
+impl Write for Sum {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        self.add(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}

@@ -1,0 +1,20 @@
+//! Opens files so that each of two sides gets its own bytes from the kernel, on its own core.
+
+use pasc_console::interrupt;
+use pasc_host::cores::on_second_core;
+use pasc_traces::intake::{self, Opener, SystemFile};
+use std::rc::Rc;
+
+/// An opener for two sides that take turns. `-` is stdin.
+pub fn way_in() -> Opener {
+    for_both_sides(Rc::new(|path| {
+        if path.as_os_str() == "-" {
+            return Ok(Box::new(SystemFile::new(interrupt::stdin()?)?));
+        }
+        intake::open(path)
+    }))
+}
+
+pub(crate) fn for_both_sides(open: Opener) -> Opener {
+    intake::shared_with(open, |work| on_second_core(work))
+}
