@@ -2,16 +2,18 @@
 
 use crate::problem::Problem;
 use crate::sites::Sites;
-use crate::tokens::Tokens;
+use crate::tokens::Table;
 use hyper::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderName, TRANSFER_ENCODING};
 use hyper::{HeaderMap, StatusCode};
-use pasc_host::guard::Guarded;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 
-/// The name of a caller. It becomes `sender`, so a flipped bit in it would be stored.
-pub(crate) type Name = Arc<Guarded<String>>;
+/// The name of a caller, which becomes `sender`. Each side has its own copy.
+pub(crate) type Name = Arc<str>;
+
+/// For each side: the name in the client's certificate if it has one, or why the certificate is refused.
+pub(crate) type Certified = [Result<Option<Name>, String>; 2];
 
 /// Refuses a name that could be mistaken for an anonymous caller, a connection or the service itself.
 pub(crate) fn caller_name(name: &str, service: &str) -> Result<Name, String> {
@@ -24,22 +26,21 @@ pub(crate) fn caller_name(name: &str, service: &str) -> Result<Name, String> {
     } else if name == service {
         Err(format!("`{service}` is the name of the service itself"))
     } else {
-        Ok(guarded(name.to_owned()))
+        Ok(name.into())
     }
 }
 
-fn guarded(name: String) -> Name {
-    Arc::new(Guarded::new("the name of a caller", name))
-}
-
-/// A name that no other request has, on any member.
-pub(crate) fn anonymous() -> Name {
-    let bits = u128::from(random()) << 64 | u128::from(random());
+/// With [`random_bits`], a name that no other request has, on any member.
+pub(crate) fn anonymous(bits: u128) -> Name {
     let name: [u8; 33] = std::array::from_fn(|index| match index {
         0 => b'~',
         _ => b"0123456789abcdef"[(bits >> (4 * (index - 1))) as usize % 16],
     });
-    guarded(str::from_utf8(&name).unwrap_or_default().to_owned())
+    str::from_utf8(&name).unwrap_or_default().into()
+}
+
+pub(crate) fn random_bits() -> u128 {
+    u128::from(random()) << 64 | u128::from(random())
 }
 
 /// The standard library seeds its hashers from the system's random numbers, and gives each one another key.
@@ -47,8 +48,9 @@ pub(crate) fn random() -> u64 {
     RandomState::new().hash_one(())
 }
 
+#[derive(Clone)]
 pub(crate) struct Access {
-    pub(crate) tokens: Option<Arc<Tokens>>,
+    pub(crate) needs_token: bool,
     /// A web page can point its own host name at a loopback port. Without TLS or tokens, only `Host` gives that away.
     pub(crate) checks_host: bool,
     pub(crate) sites: Sites,
@@ -60,16 +62,17 @@ impl Access {
         &self,
         headers: &HeaderMap,
         certified: Option<Name>,
+        tokens: Option<&Table>,
     ) -> Result<Option<Name>, Problem> {
-        let Some(tokens) = &self.tokens else {
+        if !self.needs_token {
             return Ok(certified);
-        };
+        }
         let (name, detail) = match headers.get(AUTHORIZATION) {
             None => (certified, "send the header `Authorization: Bearer TOKEN`"),
             Some(value) => {
                 let parts = value.to_str().ok().and_then(|it| it.split_once(' '));
                 let bearer = parts.filter(|(scheme, _)| scheme.eq_ignore_ascii_case("bearer"));
-                let name = bearer.and_then(|(_, token)| tokens.name(token.trim()));
+                let name = bearer.and_then(|(_, token)| tokens?.name(token.trim()));
                 (name, "Authorization: this is not a known bearer token")
             }
         };

@@ -1,18 +1,20 @@
 //! Reads the bodies of requests within a common limit. A body takes room only for the bytes that have arrived, so an upload that
 //! stalls keeps nobody else waiting.
 
+use crate::client::Client;
 use crate::gateway::CALL_TIME;
 use crate::problem::Problem;
+use crate::wire::{BodyEnd, Transcript};
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use hyper::{HeaderMap, StatusCode};
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::timeout;
+use tokio::time::{Instant, timeout};
 
-/// The large bodies of all requests together.
+/// The large requests together, as they have arrived. Each is in memory twice: as a body, and in its connection's transcript.
 const MAX_BUFFERED_BYTES: usize = 64 << 20;
-/// The first bytes of each body need no room.
+/// The first bytes of each request need no room.
 const FREE_BYTES: usize = 16 << 10;
 const MAX_BODY_BYTES: usize = 1 << 20;
 const BODY_TIME: Duration = Duration::from_secs(30);
@@ -33,6 +35,14 @@ pub(crate) struct Body<'r> {
     pass: Option<SemaphorePermit<'r>>,
 }
 
+/// Why a body was not read.
+enum Failure {
+    TooLarge,
+    TooSlow,
+    Broken,
+    NoRoom,
+}
+
 impl Room {
     pub(crate) fn new() -> Room {
         Room {
@@ -41,29 +51,38 @@ impl Room {
         }
     }
 
-    pub(crate) async fn read(&self, incoming: Incoming) -> Result<Body<'_>, Problem> {
-        check_size(incoming.size_hint().lower())?;
-        timeout(BODY_TIME, self.collect(incoming))
-            .await
-            .map_err(|_| {
-                let detail = format!("body: it did not arrive within {BODY_TIME:?}");
-                Problem::new(StatusCode::REQUEST_TIMEOUT, "too-slow", detail)
-            })?
+    pub(crate) async fn read(
+        &self,
+        incoming: Incoming,
+        client: Client<'_>,
+    ) -> Result<Body<'_>, Problem> {
+        let began = Instant::now();
+        let collected = timeout(BODY_TIME, self.collect(incoming, client.transcript)).await;
+        let collected = collected.unwrap_or(Err(Failure::TooSlow));
+        collected.map_err(|failure| confirm(failure, client, began))
     }
 
-    async fn collect(&self, mut incoming: Incoming) -> Result<Body<'_>, Problem> {
+    async fn collect(
+        &self,
+        mut incoming: Incoming,
+        transcript: &Transcript,
+    ) -> Result<Body<'_>, Failure> {
+        check_size(incoming.size_hint().lower())?;
         let mut body = Body::default();
+        let mut counted_bytes = FREE_BYTES;
         while let Some(frame) = incoming.frame().await {
-            let frame = frame.map_err(|error| Problem::invalid(format!("body: {error}")))?;
+            let frame = frame.map_err(|_| Failure::Broken)?;
             let Some(data) = frame.data_ref() else {
                 body.trailers = frame.into_trailers().ok();
                 continue;
             };
-            let total = body.bytes.len() + data.len();
-            check_size(total as u64)?;
-            if total > FREE_BYTES && body.pass.is_none() {
-                let taken = timeout(CALL_TIME, self.take(&mut body, data.len()));
-                Box::pin(taken).await.map_err(|_| Problem::busy())?;
+            check_size((body.bytes.len() + data.len()) as u64)?;
+            let arrived_bytes = transcript.claim_bytes();
+            if arrived_bytes > counted_bytes && body.pass.is_none() {
+                let taken = self.take(&mut body, arrived_bytes - counted_bytes);
+                let taken = Box::pin(timeout(CALL_TIME, taken)).await;
+                taken.map_err(|_| Failure::NoRoom)?;
+                counted_bytes = arrived_bytes;
             }
             body.bytes.extend_from_slice(data);
         }
@@ -82,13 +101,36 @@ impl Room {
     }
 }
 
-fn check_size(bytes: u64) -> Result<(), Problem> {
+fn check_size(bytes: u64) -> Result<(), Failure> {
     if bytes > MAX_BODY_BYTES as u64 {
-        return Err(Problem::too_large(format!(
-            "body: it has more than {MAX_BODY_BYTES} bytes"
-        )));
+        return Err(Failure::TooLarge);
     }
     Ok(())
+}
+
+/// Blames the client only if the second copy of the request shows the same failure.
+fn confirm(failure: Failure, client: Client, began: Instant) -> Problem {
+    let Ok(again) = client.transcript.reread_body() else {
+        return Problem::busy();
+    };
+    let size = again.declared_bytes.max(again.bytes.len() as u64);
+    match (failure, again.end) {
+        (Failure::TooLarge, _) if check_size(size).is_err() => {
+            Problem::too_large(format!("body: it has more than {MAX_BODY_BYTES} bytes"))
+        }
+        (Failure::Broken, BodyEnd::Broken) => {
+            Problem::invalid("body: it has a malformed chunk, or ends too early")
+        }
+        (Failure::TooSlow, BodyEnd::Awaited)
+            if began.elapsed() >= BODY_TIME && client.is_silent() =>
+        {
+            let detail = format!("body: it did not arrive within {BODY_TIME:?}");
+            Problem::new(StatusCode::REQUEST_TIMEOUT, "too-slow", detail)
+        }
+        // The body may have been waiting for this member.
+        (Failure::NoRoom | Failure::TooSlow, _) | (_, BodyEnd::Lost) => Problem::busy(),
+        (Failure::TooLarge | Failure::Broken, _) => client.transcript.mismatch().into(),
+    }
 }
 
 #[cfg(test)]

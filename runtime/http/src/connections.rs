@@ -1,22 +1,22 @@
 //! Accepts connections, and closes those whose client takes too long.
 
-use crate::access::{Name, caller_name, unauthorized};
+use crate::access::{Certified, caller_name};
+use crate::client::Client;
 use crate::places::{IdleSince, Places};
-use crate::problem::Problem;
 use crate::routes::Front;
+use crate::wire::{Tap, Transcript, Transport};
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
-use nix::errno::Errno;
-use nix::sys::socket::{MsgFlags, recv};
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, both};
 use pasc_node::{Claim, ClientChain, ServerTls, is_descriptor_lost};
 use socket2::SockRef;
 use std::cell::{Cell, RefCell};
 use std::os::fd::{AsRawFd, RawFd};
 use std::rc::Rc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::time::{Instant, sleep, sleep_until, timeout};
 use tokio_rustls::TlsAcceptor;
@@ -131,22 +131,24 @@ async fn greet(
     let _ = stream.set_nodelay(true);
     let socket = stream.as_raw_fd();
     let Some(tls) = tls else {
-        return serve(stream, socket, front, idle_since, || Ok(None)).await;
+        return serve(stream, socket, front, idle_since, || [Ok(None), Ok(None)]).await;
     };
     let peer = stream.peer_addr();
     let config = tls.config();
     let handshake = TlsAcceptor::from(config.clone()).accept(stream);
     match (timeout(FIRST_REQUEST_TIME, handshake).await, peer) {
-        (Ok(Ok(stream)), _) => {
+        (Ok(Ok(mut stream)), _) => {
             let chain = ClientChain::new(stream.get_ref().1, config);
-            let name = chain.name().map(|name| caller_name(&name, &front.service));
+            let name = |_| chain.name().map(|name| caller_name(&name, &front.service));
+            let names = both(name).map(Option::transpose);
             let chain = RefCell::new(chain);
-            let certified = || {
-                let checked = tls.check_again(&mut chain.borrow_mut());
-                let name = checked.and_then(|()| name.clone().transpose());
-                name.map_err(|why| unauthorized(&format!("the client's certificate: {why}")))
+            let check = || tls.check_again(&mut chain.borrow_mut());
+            // A flipped bit can make up a refusal, so it has to happen twice.
+            let certified = || match check().or_else(|_| check()) {
+                Ok(()) => names.clone(),
+                Err(why) => [Err(why.clone()), Err(why)],
             };
-            serve(stream, socket, front, idle_since, certified).await;
+            serve(&mut stream, socket, front, idle_since, certified).await;
         }
         (Ok(Err(error)), Ok(peer)) => tls.note_refusal(peer, &error),
         _ => {}
@@ -155,23 +157,17 @@ async fn greet(
 
 /// `certified` gives the name in the client's certificate.
 async fn serve(
-    mut stream: impl AsyncRead + AsyncWrite + Unpin,
+    stream: &mut (impl AsyncRead + Transport),
     socket: RawFd,
     front: &Front,
     idle_since: &IdleSince,
-    certified: impl Fn() -> Result<Option<Name>, Problem>,
+    certified: impl Fn() -> Certified,
 ) {
     let Some(serving) = front.health.serve() else {
         return;
     };
-    // Whatever arrives during a request is the end of the connection, or another request that would have to wait.
-    let is_waiting = &|| {
-        recv(
-            socket,
-            &mut [0],
-            MsgFlags::MSG_PEEK | MsgFlags::MSG_DONTWAIT,
-        ) == Err(Errno::EAGAIN)
-    };
+    let transcript = &Transcript::default();
+    let client = Client { transcript, socket };
     // There is no deadline while a request is handled, because each of its steps has one.
     let deadline = &Cell::new(Some(Instant::now() + FIRST_REQUEST_TIME));
     let service = service_fn(|request| {
@@ -179,7 +175,7 @@ async fn serve(
         async move {
             deadline.set(None);
             idle_since.set(None);
-            let response = front.respond(request, certified, is_waiting).await;
+            let response = front.respond(request, certified, client).await;
             let now = Instant::now();
             deadline.set(Some(now + IDLE_TIME));
             idle_since.set(Some(now));
@@ -191,7 +187,7 @@ async fn serve(
         .half_close(true)
         .writev(false)
         .max_buf_size(MAX_HEADER_BYTES)
-        .serve_connection(TokioIo::new(&mut stream), service);
+        .serve_connection(TokioIo::new(Tap { stream, transcript }), service);
     let connection = async {
         let mut connection = std::pin::pin!(connection);
         tokio::select! {
@@ -212,6 +208,9 @@ async fn serve(
         () = expiry => return,
     }
     drop(serving);
+    if transcript.is_damaged() {
+        front.health.damaged_requests.fetch_add(1, Ordering::SeqCst);
+    }
     let linger = async {
         let _ = stream.shutdown().await;
         let mut ignored = vec![0; 16 << 10];

@@ -10,6 +10,7 @@ use pasc_service::calls::{Answer, Call, DESCRIBE, MAILBOX, Outcome};
 use pasc_vm::process::Outputs;
 use std::cell::{Cell, RefCell};
 use std::collections::HashMap;
+use std::hint::black_box;
 use std::rc::Rc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
@@ -52,9 +53,16 @@ pub(crate) struct Gateway {
     catalogs: watch::Sender<Option<Catalogs>>,
 }
 
+/// A call that is ready to be sent.
+pub(crate) struct Framed {
+    id: Guarded<u64>,
+    frame: Vec<u8>,
+}
+
 /// An answer, still in the frame whose CRC protects it.
 pub(crate) struct Received {
-    id: u64,
+    /// The id of the call. With another id, it would take another caller's answer.
+    id: Guarded<u64>,
     frame: Vec<u8>,
     /// Whether the call was sent more than once. An earlier attempt may then have run, whatever the answer says.
     pub(crate) was_resent: bool,
@@ -63,9 +71,9 @@ pub(crate) struct Received {
 impl Received {
     /// Checks the frame again each time.
     pub(crate) fn answer(&self) -> Result<Answer<'_>, Damaged> {
-        let answer = Answer::parse(std::hint::black_box(&self.frame));
+        let answer = Answer::parse(black_box(&self.frame));
         answer
-            .filter(|it| it.id == self.id)
+            .filter(|it| Ok(&it.id) == self.id.get())
             .ok_or(Damaged("an answer to an HTTP request"))
     }
 }
@@ -167,11 +175,11 @@ impl Gateway {
     }
 
     async fn call_once(&self) -> Option<Outcome> {
-        let (id, frame) = self
+        let framed = self
             .frame(|_| Ok(built_in(MAILBOX, "~", Vec::new())))
             .ok()?;
         let received = self
-            .call(id, &frame, true, Instant::now() + PROBE_TIME)
+            .call(&framed, true, Instant::now() + PROBE_TIME)
             .await
             .ok()?;
         Some(received.answer().ok()?.outcome)
@@ -193,9 +201,9 @@ impl Gateway {
 
     async fn describe(&self) -> Option<Catalogs> {
         let call = |copy: usize| Ok(built_in(DESCRIBE, &self.names[copy].address, Vec::new()));
-        let (id, frame) = self.frame(call).ok()?;
+        let framed = self.frame(call).ok()?;
         let received = self
-            .call(id, &frame, true, Instant::now() + CALL_TIME)
+            .call(&framed, true, Instant::now() + CALL_TIME)
             .await
             .ok()?;
         let read = |copy: usize| {
@@ -235,45 +243,62 @@ impl Gateway {
         (active[0].active.id != known[0].active.id).then_some(active)
     }
 
-    /// Builds a call's frame twice, and compares. `build` gets the number of the attempt, 0 or 1.
+    /// Decides something for side 0 and for side 1, and returns both results if they are equal. A refusal also needs both sides,
+    /// because a flipped bit can make one up.
+    pub(crate) fn agree<T: PartialEq>(
+        &self,
+        decide: impl Fn(usize) -> Result<T, Problem>,
+    ) -> Result<[T; 2], Problem> {
+        let results = both(|side| {
+            pasc_node::watchdog::beat();
+            decide(side)
+        });
+        let [first, second] = black_box(&results);
+        let is_agreed = first == second;
+        match results {
+            [Ok(first), Ok(second)] if is_agreed => Ok([first, second]),
+            [Err(problem), Err(_)] if is_agreed => Err(problem),
+            _ => Err(self.corrupted(Damaged("an HTTP request or its response"))),
+        }
+    }
+
+    /// Builds a call's frame on both sides, and compares. `build` gets the number of the side.
     pub(crate) fn frame(
         &self,
         build: impl Fn(usize) -> Result<Call, Problem>,
-    ) -> Result<(u64, Vec<u8>), Problem> {
-        let id = self.last_id.borrow_mut().change(|id| *id += 1).copied();
-        let id = id.map_err(|damaged| self.corrupted(damaged))?;
+    ) -> Result<Framed, Problem> {
+        let counted = self.last_id.borrow_mut().change(|id| *id += 1).map(drop);
+        counted.map_err(|damaged| self.corrupted(damaged))?;
+        let id = self.last_id.borrow().clone();
         let attempt = |copy: usize| {
             let Names {
                 address, gateway, ..
             } = &self.names[copy];
-            pasc_node::watchdog::beat();
+            let id = *id.get().map_err(|damaged| self.corrupted(damaged))?;
             // Both attempts panic on a request that meets a bug. If only one does, a bit has flipped.
             let call = pasc_node::watchdog::catch_panic(|| build(copy))
                 .map_err(|_| Problem::unreadable())??;
             let frame = Call { id, ..call }.to_frame(address, gateway);
             frame.map_err(|why| Problem::too_large(format!("body: {why}")))
         };
-        match both(attempt) {
-            [Ok(first), Ok(second)] if first == second => Ok((id, first)),
-            [Err(problem), Err(_)] => Err(problem),
-            _ => Err(self.corrupted(Damaged("an HTTP request"))),
-        }
+        let [frame, _] = self.agree(attempt)?;
+        Ok(Framed { id, frame })
     }
 
     /// Sends a frame, and waits for the first answer.
     pub(crate) async fn call(
         &self,
-        id: u64,
-        frame: &[u8],
+        framed: &Framed,
         may_repeat: bool,
         deadline: Instant,
     ) -> Result<Received, Problem> {
+        let id = *framed.id.unchecked();
         let (sender, mut answer) = oneshot::channel();
         self.waiting.borrow_mut().insert(id, sender);
         let _waiting = Waiting(self, id);
         let mut was_resent = false;
         loop {
-            self.unsent.borrow_mut().extend_from_slice(frame);
+            self.unsent.borrow_mut().extend_from_slice(&framed.frame);
             self.has_unsent.notify_one();
             let until = match may_repeat {
                 true => deadline.min(Instant::now() + RESEND_TIME),
@@ -282,7 +307,7 @@ impl Gateway {
             match timeout_at(until, &mut answer).await {
                 Ok(Ok(frame)) => {
                     return Ok(Received {
-                        id,
+                        id: framed.id.clone(),
                         frame,
                         was_resent,
                     });
@@ -336,6 +361,8 @@ mod tests {
             }
         };
         assert!(gateway.frame(only_first).is_err());
-        assert_eq!(REPORTS.get(), 2);
+        let refusals = [Problem::busy, Problem::unanswered];
+        assert!(gateway.frame(|copy| Err(refusals[copy]())).is_err());
+        assert_eq!(REPORTS.get(), 3);
     }
 }

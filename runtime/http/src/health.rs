@@ -11,6 +11,8 @@ pub(crate) struct Health {
     /// Whether the service answers the server's own calls.
     pub(crate) is_answered: AtomicBool,
     pub(crate) is_stopping: watch::Sender<bool>,
+    /// The connections that were closed because of damage, and that the node has not counted yet.
+    pub(crate) damaged_requests: AtomicUsize,
     /// The connections that may still get a response.
     serving: AtomicUsize,
 }
@@ -52,5 +54,9 @@ impl FrontHealth for Watch {
             .is_stopping
             .send_if_modified(|it| !std::mem::replace(it, true));
         self.0.serving.load(SeqCst) == 0
+    }
+
+    fn take_damaged_requests(&self) -> usize {
+        self.0.damaged_requests.swap(0, SeqCst)
     }
 }

@@ -1,12 +1,14 @@
 //! Serves a replicated program over HTTP: each message with a handler is a route that takes and returns JSON.
 //!
 //! The server runs on one thread beside the node, and exchanges frames with the service's gateway. It is outside the two
-//! lanes, so it does each conversion between JSON and a frame twice, with two copies of the program's types, and compares.
+//! lanes, so `routes` makes each decision and each conversion between JSON and a frame twice, and `wire` checks hyper's work against
+//! a second copy of the bytes.
 //! `docs/reference/http.md` describes what clients see.
 
 mod access;
 mod body;
 mod catalog;
+mod client;
 mod connections;
 mod digest;
 mod failures;
@@ -21,6 +23,7 @@ mod routes;
 mod schemas;
 mod sites;
 mod tokens;
+mod wire;
 
 use access::Access;
 use gateway::Gateway;
@@ -100,6 +103,7 @@ pub struct Server {
     settings: Settings,
     listener: TcpListener,
     access: Access,
+    tokens: Option<Arc<Tokens>>,
     health: Arc<Health>,
     tls: Option<ServerTls>,
     answers: (
@@ -113,8 +117,9 @@ impl Server {
     pub fn bind(mut settings: Settings, tls: Option<ServerTls>) -> Result<Server, String> {
         let tokens = settings.tokens.as_ref();
         let tokens = tokens.map(|path| Tokens::watch(path, &settings.service));
+        let tokens = tokens.transpose()?;
         let access = Access {
-            tokens: tokens.transpose()?,
+            needs_token: tokens.is_some(),
             sites: std::mem::take(&mut settings.sites),
             checks_host: tls.is_none()
                 && settings.tokens.is_none()
@@ -123,7 +128,7 @@ impl Server {
         for worker in settings
             .workers
             .iter()
-            .filter(|name| access.tokens.as_ref().is_none_or(|it| !it.has_name(name)))
+            .filter(|name| tokens.as_ref().is_none_or(|it| !it.has_name(name)))
         {
             log::warn!(
                 "nobody can read the reliable mailbox of `{}`, because no token has that name",
@@ -136,6 +141,7 @@ impl Server {
             settings,
             listener,
             access,
+            tokens,
             tls,
             health: Arc::default(),
             answers: mpsc::unbounded_channel(),
@@ -174,6 +180,7 @@ impl Server {
             settings,
             listener,
             access,
+            tokens,
             tls,
             health,
             answers,
@@ -187,7 +194,8 @@ impl Server {
             let most_connections = settings.most_connections;
             let is_attended = Arc::strong_count(&health) > 1;
             let front = Rc::new(Front {
-                access,
+                access: [access.clone(), access],
+                tokens,
                 metrics,
                 health,
                 failures: Default::default(),

@@ -1,7 +1,9 @@
 //! Responses, and errors in the form of RFC 9457.
 
+use crate::wire::Mismatch;
 use hyper::StatusCode;
 use hyper::header::{self, HeaderName};
+use pasc_host::guard::{Damaged, Guarded};
 use serde_json::{Value as Json, json};
 
 /// A response before its headers are written.
@@ -25,12 +27,26 @@ impl Page {
     }
 }
 
-/// Why a request got no regular answer.
+/// Why a request got no regular answer. Only one side's problem is passed on, so it has a checksum.
 #[derive(Debug)]
-pub(crate) struct Problem {
+pub(crate) struct Problem(Box<Guarded<Fields>>);
+
+#[derive(PartialEq, Hash, Debug)]
+struct Fields {
     status: StatusCode,
     header: Option<(HeaderName, &'static str)>,
-    members: Box<Json>,
+    members: Json,
+}
+
+impl Fields {
+    fn page(&self) -> Page {
+        Page {
+            status: self.status,
+            header: self.header.clone(),
+            body: format!("{}\n", self.members),
+            is_problem: true,
+        }
+    }
 }
 
 impl Problem {
@@ -47,11 +63,12 @@ impl Problem {
             StatusCode::SERVICE_UNAVAILABLE => Some((header::RETRY_AFTER, "1")),
             _ => None,
         };
-        Problem {
+        let fields = Fields {
             status,
             header,
-            members: members.into(),
-        }
+            members,
+        };
+        Problem(Box::new(Guarded::new("an HTTP response", fields)))
     }
 
     pub(crate) fn invalid(detail: impl AsRef<str>) -> Problem {
@@ -64,18 +81,14 @@ impl Problem {
 
     pub(crate) fn wrong_method(allowed: &'static str) -> Problem {
         let detail = format!("this route takes only {allowed}");
-        Problem {
-            header: Some((header::ALLOW, allowed)),
-            ..Problem::new(StatusCode::METHOD_NOT_ALLOWED, "wrong-method", detail)
-        }
+        Problem::new(StatusCode::METHOD_NOT_ALLOWED, "wrong-method", detail)
+            .change(|fields| fields.header = Some((header::ALLOW, allowed)))
     }
 
     pub(crate) fn encoded() -> Problem {
         let detail = "Content-Encoding: send the body without one";
-        Problem {
-            header: Some((header::ACCEPT_ENCODING, "identity")),
-            ..Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "encoded", detail)
-        }
+        Problem::new(StatusCode::UNSUPPORTED_MEDIA_TYPE, "encoded", detail)
+            .change(|fields| fields.header = Some((header::ACCEPT_ENCODING, "identity")))
     }
 
     pub(crate) fn unreadable() -> Problem {
@@ -95,19 +108,42 @@ impl Problem {
         Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unanswered", detail)
     }
 
-    pub(crate) fn with(mut self, name: &str, value: impl Into<Json>) -> Problem {
-        self.members[name] = value.into();
+    pub(crate) fn with(self, name: &str, value: impl Into<Json>) -> Problem {
+        self.change(|fields| fields.members[name] = value.into())
+    }
+
+    fn change(mut self, change: impl FnOnce(&mut Fields)) -> Problem {
+        // A damaged problem stays damaged, and `page` reports it.
+        let _ = self.0.update(change);
         self
+    }
+
+    /// For metrics.
+    pub(crate) fn status(&self) -> StatusCode {
+        self.0.unchecked().status
+    }
+
+    pub(crate) fn page(&self) -> Result<Page, Damaged> {
+        self.0.get().map(Fields::page)
     }
 }
 
+impl PartialEq for Problem {
+    fn eq(&self, other: &Problem) -> bool {
+        self.0.unchecked() == other.0.unchecked()
+    }
+}
+
+/// For a problem that each side makes for itself.
 impl From<Problem> for Page {
     fn from(problem: Problem) -> Page {
-        Page {
-            status: problem.status,
-            header: problem.header,
-            body: format!("{}\n", problem.members),
-            is_problem: true,
-        }
+        problem.0.unchecked().page()
+    }
+}
+
+/// This only ends the handling of the request. The damaged connection sends nothing.
+impl From<Mismatch> for Problem {
+    fn from(_: Mismatch) -> Problem {
+        Problem::unanswered()
     }
 }

@@ -1,15 +1,15 @@
 //! The host names that the service answers to, and the web pages that may call it (CORS).
 
 use crate::problem::Problem;
-use hyper::header::{self, HOST, HeaderValue, ORIGIN};
+use hyper::header::{self, HOST, HeaderName, HeaderValue, ORIGIN};
 use hyper::http::request::Parts;
 use hyper::http::uri::Authority;
-use hyper::{HeaderMap, Method, StatusCode, Version};
+use hyper::{Method, StatusCode, Version};
 use std::net::IpAddr;
 
 /// Both in lower case.
 #[doc(hidden)]
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Sites {
     hosts: Vec<String>,
     origins: Vec<String>,
@@ -131,28 +131,28 @@ impl Sites {
     }
 
     /// The headers of the response that a browser looks at.
-    pub(crate) fn grants(&self, head: &Parts) -> HeaderMap {
-        let (mut grants, fixed) = (HeaderMap::new(), HeaderValue::from_static);
+    pub(crate) fn grants(&self, head: &Parts) -> Vec<(HeaderName, HeaderValue)> {
+        let (mut grants, fixed) = (Vec::new(), HeaderValue::from_static);
         if self.origins.is_empty() {
             return grants;
         }
-        grants.insert(header::VARY, fixed("Origin"));
+        grants.push((header::VARY, fixed("Origin")));
         if let Some(origin) = head.headers.get(ORIGIN).filter(|it| self.allows(it)) {
-            grants.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone());
-            grants.insert(header::ACCESS_CONTROL_ALLOW_CREDENTIALS, fixed("true"));
-            grants.insert(
+            grants.push((header::ACCESS_CONTROL_ALLOW_ORIGIN, origin.clone()));
+            grants.push((header::ACCESS_CONTROL_ALLOW_CREDENTIALS, fixed("true")));
+            grants.push((
                 header::ACCESS_CONTROL_EXPOSE_HEADERS,
                 fixed("Retry-After, Content-Digest"),
-            );
+            ));
         }
         if self.is_preflight(head) {
-            grants.insert(
+            grants.push((
                 header::ACCESS_CONTROL_ALLOW_METHODS,
                 fixed("GET, HEAD, POST, DELETE"),
-            );
-            grants.insert(header::ACCESS_CONTROL_MAX_AGE, fixed("600"));
+            ));
+            grants.push((header::ACCESS_CONTROL_MAX_AGE, fixed("600")));
             for wanted in head.headers.get_all(header::ACCESS_CONTROL_REQUEST_HEADERS) {
-                grants.append(header::ACCESS_CONTROL_ALLOW_HEADERS, wanted.clone());
+                grants.push((header::ACCESS_CONTROL_ALLOW_HEADERS, wanted.clone()));
             }
         }
         grants

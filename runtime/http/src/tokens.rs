@@ -3,6 +3,7 @@
 //! Tokens are looked up by their SHA-256, so the time that a lookup takes says nothing about them.
 
 use crate::access::{Name, caller_name};
+use pasc_host::guard::both;
 use pasc_node::watchdog;
 use pasc_traces::bounded;
 use sha2::{Digest, Sha256};
@@ -14,12 +15,21 @@ use std::time::Duration;
 const MAX_BYTES: usize = 16 << 20;
 const POLL: Duration = Duration::from_millis(500);
 
-type Names = HashMap<[u8; 32], Name>;
+/// The callers' names, by the hashes of their tokens.
+#[derive(Default)]
+pub(crate) struct Table(HashMap<[u8; 32], Name>);
+
+impl Table {
+    pub(crate) fn name(&self, token: &str) -> Option<Name> {
+        self.0.get(&hash(token)).cloned()
+    }
+}
 
 pub(crate) struct Tokens {
     path: PathBuf,
     service: String,
-    names: Mutex<Names>,
+    /// One for each side of a request.
+    tables: Mutex<Arc<[Table; 2]>>,
 }
 
 impl Tokens {
@@ -38,24 +48,20 @@ impl Tokens {
         let tokens = Tokens {
             path: path.to_owned(),
             service: service.to_owned(),
-            names: Mutex::default(),
+            tables: Mutex::default(),
         };
         let text = tokens.read()?;
         tokens.load(&text)?;
         Ok((tokens, text))
     }
 
-    pub(crate) fn name(&self, token: &str) -> Option<Name> {
-        let names = self.names.lock().unwrap_or_else(PoisonError::into_inner);
-        names.get(&hash(token)).cloned()
+    pub(crate) fn current(&self) -> Arc<[Table; 2]> {
+        let tables = self.tables.lock().unwrap_or_else(PoisonError::into_inner);
+        tables.clone()
     }
 
     pub(crate) fn has_name(&self, name: &str) -> bool {
-        self.names
-            .lock()
-            .unwrap_or_else(PoisonError::into_inner)
-            .values()
-            .any(|it| it.unchecked() == name)
+        self.current()[0].0.values().any(|known| **known == *name)
     }
 
     fn read(&self) -> Result<String, String> {
@@ -64,29 +70,38 @@ impl Tokens {
     }
 
     fn load(&self, text: &str) -> Result<(), String> {
-        let mut names = Names::new();
-        for (number, line) in (1..).zip(text.lines().map(str::trim)) {
-            if !line.is_empty() && !line.starts_with('#') {
-                self.add(line, &mut names)
-                    .map_err(|why| format!("{}:{number}: {why}", self.path.display()))?;
-            }
-        }
-        if names.is_empty() {
+        let [first, second] = both(|_| self.parse(text));
+        let tables = [first?, second?];
+        if tables[0].0.is_empty() {
             log::warn!("{} has no tokens", self.path.display());
         }
-        *self.names.lock().unwrap_or_else(PoisonError::into_inner) = names;
+        *self.tables.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(tables);
         Ok(())
     }
 
+    fn parse(&self, text: &str) -> Result<Table, String> {
+        let mut table = Table::default();
+        for (number, line) in (1..).zip(text.lines().map(str::trim)) {
+            if !line.is_empty() && !line.starts_with('#') {
+                self.add(line, &mut table)
+                    .map_err(|why| format!("{}:{number}: {why}", self.path.display()))?;
+            }
+        }
+        Ok(table)
+    }
+
     /// An error never quotes the line, which holds a secret.
-    fn add(&self, line: &str, names: &mut Names) -> Result<(), String> {
+    fn add(&self, line: &str, table: &mut Table) -> Result<(), String> {
         let [name, token] = line.split_whitespace().collect::<Vec<_>>()[..] else {
             return Err("expected a name and a token, with a space between them".to_owned());
         };
         if !token.is_ascii() {
             return Err("a token has only ASCII characters".to_owned());
         }
-        match names.insert(hash(token), caller_name(name, &self.service)?) {
+        match table
+            .0
+            .insert(hash(token), caller_name(name, &self.service)?)
+        {
             Some(_) => Err("an earlier line has the same token".to_owned()),
             None => Ok(()),
         }

@@ -4,37 +4,40 @@
 
 use pasc_console::exit::{self, Code, Failed};
 use pasc_console::report::say;
-use pasc_host::code::Pages;
+use pasc_host::code::{Checker, Finding};
 use std::io;
-use std::sync::{Mutex, Once, PoisonError};
+use std::sync::{Once, OnceLock};
 use std::thread;
-use std::time::Duration;
 
-const PERIOD: Duration = Duration::from_secs(2);
 const STACK_BYTES: usize = 256 << 10;
 
-static PAGES: Mutex<Option<Pages>> = Mutex::new(None);
+static CHECKER: OnceLock<Checker> = OnceLock::new();
 
 /// Takes the checksums. A thread then checks them, even while the run waits or is in a long handler, and ends the process on damage.
 pub fn start() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
-        if cfg!(target_os = "linux")
-            && let Err(error) = watch()
-        {
-            warn(&error);
+        if let Err(error) = watch() {
+            say(format!(
+                "warning: cannot check the machine code for flipped bits: {}",
+                pasc_traces::reason(&error)
+            ));
         }
     });
 }
 
 fn watch() -> io::Result<()> {
-    let mut pages = Pages::open()?;
-    pages.add_new()?;
-    *PAGES.lock().unwrap_or_else(PoisonError::into_inner) = Some(pages);
-    let repeat = || loop {
-        thread::sleep(PERIOD);
-        if let Err(failed) = check() {
-            exit::trap(&failed.text);
+    let Some(checker) = Checker::start()? else {
+        return Ok(());
+    };
+    let checker = CHECKER.get_or_init(|| checker);
+    let rest = |time| {
+        thread::sleep(time);
+        true
+    };
+    let repeat = move || {
+        if let Err(finding) = checker.watch(&|| (), rest) {
+            exit::trap(&failure(finding).text);
         }
     };
     thread::Builder::new()
@@ -45,35 +48,23 @@ fn watch() -> io::Result<()> {
 
 /// Takes the checksums of the pages that the system has loaded since.
 pub fn add_new() -> Result<(), Failed> {
-    inspect(Pages::add_new)
+    let added = CHECKER.get().map_or(Ok(()), Checker::add_new);
+    added.map_err(failure)
 }
 
 pub fn check() -> Result<(), Failed> {
-    inspect(|pages| pages.check(&|| ()))
+    let checked = CHECKER.get().map_or(Ok(()), |it| it.check(&|| ()));
+    checked.map_err(failure)
 }
 
-fn inspect(find_damage: fn(&mut Pages) -> io::Result<Option<String>>) -> Result<(), Failed> {
-    let mut pages = PAGES.lock().unwrap_or_else(PoisonError::into_inner);
-    match pages.as_mut().map_or(Ok(None), find_damage) {
-        Ok(None) => Ok(()),
-        Ok(Some(damage)) => Err(Failed::new(
-            Code::Trap,
-            format!(
-                "corruption detected: {damage}, so all results so far are doubtful\n   = the system may keep the damaged page in its cache; reinstall that file or reboot, and then run this again"
-            ),
-        )),
-        Err(error) => Err(Failed::new(
-            Code::Trap,
-            format!(
-                "the check of the machine code has failed, so all results so far are doubtful: {error}"
-            ),
-        )),
-    }
-}
-
-fn warn(error: &io::Error) {
-    say(format!(
-        "warning: cannot check the machine code for flipped bits: {}",
-        pasc_traces::reason(error)
-    ));
+fn failure(finding: Finding) -> Failed {
+    let text = match finding {
+        Finding::Changed(change) => format!(
+            "corruption detected: {change}, so all results so far are doubtful\n   = the system may keep the damaged page in its cache; reinstall that file or reboot, and then run this again"
+        ),
+        Finding::Unreadable(error) => format!(
+            "the check of the machine code has failed, so all results so far are doubtful: {error}"
+        ),
+    };
+    Failed::new(Code::Trap, text)
 }

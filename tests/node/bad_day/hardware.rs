@@ -143,7 +143,8 @@ fn a_setting_that_is_damaged_during_the_start_causes_a_restart() {
 #[ignore = "second tier: needs ptrace"]
 fn a_node_whose_machine_code_changes_stops_for_good() {
     let cluster = Cluster::of_probes("code", 1);
-    let mut node = cluster.connect(1, &["--set=nodes.scrub=1s"]);
+    // The period of the state's scrubbing does not apply to the code.
+    let mut node = cluster.connect(1, &["--set=nodes.scrub=24h"]);
     let pass = "pasc_last_scrub_timestamp_seconds{part=\"code\"}";
     until(pass, || metric(&node, pass).is_some());
     // The padding in the header of the executable is as protected as its code, and does no harm.

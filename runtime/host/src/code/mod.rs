@@ -3,8 +3,10 @@
 //! It remembers the CRC of each page when it first finds that page in memory. Reading the other pages would load them. A page that appears
 //! later as a private copy must still match its file. The probes of tracers and debuggers come and go, so they are left out of the CRC.
 
+mod checker;
 mod probes;
 
+pub use checker::{Checker, Finding};
 use probes::differs_only_by_probes;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
@@ -17,7 +19,7 @@ const SHARED: u64 = 1 << 61;
 const C_LIBRARY: [&str; 2] = ["/libc.so", "/ld-linux"];
 
 /// The read-only pages of the files that had code at the start.
-pub struct Pages {
+struct Pages {
     memory: File,
     page_map: File,
     page_bytes: usize,
@@ -39,7 +41,7 @@ struct Mapping {
 }
 
 impl Pages {
-    pub fn open() -> io::Result<Pages> {
+    fn open() -> io::Result<Pages> {
         let page_bytes = page_bytes()?;
         let maps = fs::read("/proc/self/maps")?;
         let maps = String::from_utf8_lossy(&maps);
@@ -72,7 +74,7 @@ impl Pages {
     }
 
     /// Describes the first page that has changed, if one has. It calls `beat` for each page.
-    pub fn check(&mut self, beat: &dyn Fn()) -> io::Result<Option<String>> {
+    fn check(&mut self, beat: &dyn Fn()) -> io::Result<Option<String>> {
         self.visit(&|_| {
             beat();
             true
@@ -80,7 +82,7 @@ impl Pages {
     }
 
     /// Like [`Pages::check`], for only the pages that have no checksum yet.
-    pub fn add_new(&mut self) -> io::Result<Option<String>> {
+    fn add_new(&mut self) -> io::Result<Option<String>> {
         self.visit(&|checksum| checksum.is_none())
     }
 

@@ -1,9 +1,10 @@
 //! Reading the caller's mailbox, and acknowledging its letters.
 
-use super::{Front, MAX_WAIT_SECONDS, Sealed};
-use crate::access::{Name, unauthorized};
+use super::{Exchange, Front, Pages};
+use crate::access::unauthorized;
 use crate::catalog::Catalog;
 use crate::gateway::{CALL_TIME, Received, built_in};
+use crate::openapi::MAX_WAIT_SECONDS;
 use crate::problem::Problem;
 use crate::render;
 use hyper::http::request::Parts;
@@ -17,24 +18,22 @@ const POLL: Duration = Duration::from_millis(100);
 const MAX_CURSOR: u64 = i64::MAX as u64;
 
 impl Front {
-    pub(super) async fn read_mailbox(
-        &self,
-        head: &Parts,
-        caller: Option<Name>,
-        is_waiting: &dyn Fn() -> bool,
-    ) -> Result<Sealed, Problem> {
+    pub(super) async fn read_mailbox(&self, exchange: &Exchange<'_>) -> Result<Pages, Problem> {
+        let head = exchange.head;
         let query = || {
             numbers(head, [("after", MAX_CURSOR), ("wait", MAX_WAIT_SECONDS)])
                 .map(|all| all.map(|it| it.unwrap_or(0)))
         };
-        let until = Instant::now() + Duration::from_secs(query()?[1]);
+        let [[_, wait_seconds], _] = self.gateway.agree(|_| query())?;
+        let until = Instant::now() + Duration::from_secs(wait_seconds);
         loop {
             let received = self
-                .call_mailbox(MAILBOX, caller.as_ref(), || Ok(query()?[0]))
+                .call_mailbox(MAILBOX, exchange, || Ok(query()?[0]))
                 .await?;
             let answer = self.intact(received.answer())?;
+            // Whatever arrives now is the end of the connection, or another request that would have to wait.
             let waits = render::is_empty_mailbox(&answer)
-                && is_waiting()
+                && exchange.client.is_silent()
                 && !*self.health.is_stopping.borrow();
             if !waits || timeout_at(until, sleep(POLL)).await.is_err() {
                 let page = |catalog: &Catalog, answer: &Answer, quotes_integers| match query() {
@@ -46,43 +45,38 @@ impl Front {
         }
     }
 
-    pub(super) async fn acknowledge(
-        &self,
-        head: &Parts,
-        caller: Option<Name>,
-    ) -> Result<Sealed, Problem> {
+    pub(super) async fn acknowledge(&self, exchange: &Exchange<'_>) -> Result<Pages, Problem> {
         let missing = || {
             Problem::invalid(
                 "through: name the cursor of the last letter to remove, as in `/mailbox?through=7`",
             )
         };
-        let cursor = || numbers(head, [("through", MAX_CURSOR)])?[0].ok_or_else(missing);
-        let received = self
-            .call_mailbox(ACKNOWLEDGE, caller.as_ref(), cursor)
-            .await?;
-        self.respond_with(head, |_| Ok(render::acknowledgement(&received.answer()?)))
+        let cursor = || numbers(exchange.head, [("through", MAX_CURSOR)])?[0].ok_or_else(missing);
+        let received = self.call_mailbox(ACKNOWLEDGE, exchange, cursor).await?;
+        self.gateway
+            .agree(|_| Ok(render::acknowledgement(&self.intact(received.answer())?)))
     }
 
     async fn call_mailbox(
         &self,
         fingerprint: u64,
-        caller: Option<&Name>,
+        exchange: &Exchange<'_>,
         cursor: impl Fn() -> Result<u64, Problem>,
     ) -> Result<Received, Problem> {
-        let caller = caller.ok_or_else(|| {
-            unauthorized("only a caller with a token or a certificate has a mailbox")
-        })?;
-        let (id, frame) = self.gateway.frame(|_| {
+        let framed = self.gateway.frame(|side| {
+            let caller = exchange.callers[side].as_ref().ok_or_else(|| {
+                unauthorized("only a caller with a token or a certificate has a mailbox")
+            })?;
             Ok(built_in(
                 fingerprint,
-                caller.unchecked(),
+                caller,
                 cursor()?.to_le_bytes().into(),
             ))
         })?;
-        self.intact(caller.get())?;
+        exchange.client.transcript.check_head(exchange.head)?;
         let received = self
             .gateway
-            .call(id, &frame, true, Instant::now() + CALL_TIME)
+            .call(&framed, true, Instant::now() + CALL_TIME)
             .await;
         received.map_err(|problem| {
             if fingerprint == MAILBOX {

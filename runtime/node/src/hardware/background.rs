@@ -4,14 +4,11 @@ use crate::setup::Scrubbing;
 use crate::watchdog;
 use pasc_core::logbook::Logbook;
 use pasc_core::system::Level;
-use pasc_host::code::Pages;
+use pasc_host::code::{Checker, Finding};
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, channel};
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
-
-/// A check of the code takes several milliseconds, so it is not worth doing more often.
-const SHORTEST_CODE_PERIOD: Duration = Duration::from_secs(1);
 
 #[derive(Default)]
 struct Findings {
@@ -29,11 +26,10 @@ impl Background {
     pub(super) fn start(scrubbing: &Scrubbing, log: &Logbook) -> io::Result<Background> {
         let findings = Arc::new(Findings::default());
         let (keeps_checking_code, stopped) = channel();
-        if cfg!(target_os = "linux") && scrubbing.checks_code && !scrubbing.memory.is_zero() {
-            let period = scrubbing.memory.max(SHORTEST_CODE_PERIOD);
+        if scrubbing.checks_code && !scrubbing.memory.is_zero() {
             let (findings, log) = (findings.clone(), log.clone());
             watchdog::spawn("scrub-code", move || {
-                if let Err(error) = check_code(period, &findings, &stopped) {
+                if let Err(error) = check_code(&findings, &stopped) {
                     log.write(
                         Level::Warning,
                         &format!("cannot check the machine code: {error}"),
@@ -61,23 +57,33 @@ impl Background {
     }
 }
 
-fn check_code(period: Duration, findings: &Findings, stopped: &Receiver<()>) -> io::Result<()> {
-    let mut code = Pages::open()?;
-    loop {
-        if let Some(damage) = code.check(&watchdog::beat)? {
-            findings.damaged_code.get_or_init(|| damage);
-            return Ok(());
-        }
+fn check_code(findings: &Findings, stopped: &Receiver<()>) -> io::Result<()> {
+    let Some(checker) = Checker::start()? else {
+        return Ok(());
+    };
+    let rest = |time| {
         *findings
             .last_pass
             .lock()
             .unwrap_or_else(PoisonError::into_inner) = Some(SystemTime::now());
-        let passed = Instant::now();
-        while passed.elapsed() < period {
-            let waited = watchdog::rest(|| stopped.recv_timeout(watchdog::LONGEST_REST));
-            if waited != Err(RecvTimeoutError::Timeout) {
-                return Ok(());
-            }
+        rest_unless_stopped(time, stopped)
+    };
+    match checker.watch(&watchdog::beat, rest) {
+        Ok(()) => {}
+        Err(Finding::Changed(change)) => _ = findings.damaged_code.set(change),
+        Err(Finding::Unreadable(error)) => return Err(error),
+    }
+    Ok(())
+}
+
+/// Returns whether the node still runs.
+fn rest_unless_stopped(time: Duration, stopped: &Receiver<()>) -> bool {
+    let began = Instant::now();
+    while began.elapsed() < time {
+        let waited = watchdog::rest(|| stopped.recv_timeout(watchdog::LONGEST_REST));
+        if waited != Err(RecvTimeoutError::Timeout) {
+            return false;
         }
     }
+    true
 }

@@ -111,12 +111,16 @@ impl Hardware {
     }
 
     /// Called every second.
-    pub(crate) fn tick(&mut self) -> Result<(), Halt> {
+    pub(crate) fn tick(&mut self) {
         self.faults.forget_old();
         self.lost_core = cores::pin_lanes().err();
         if let Some(problem) = self.problem() {
             self.log.remind(Level::Error, &problem);
         }
+    }
+
+    /// Called before each turn, so that no input is handled by code that is known to be damaged.
+    pub(crate) fn check_code(&self) -> Result<(), Halt> {
         match self.background.damaged_code() {
             Some(why) => Err(Halt::Corrupted(why.to_owned())),
             None => Ok(()),

@@ -48,6 +48,8 @@ pub trait FrontHealth: Send {
     fn problem(&self) -> Option<String>;
     /// Makes it take no more calls, and returns whether it has answered all others.
     fn finish(&self) -> bool;
+    /// How many connections it has closed since the last call, because a request or its response was damaged in memory.
+    fn take_damaged_requests(&self) -> usize;
 }
 
 /// The node's end.

@@ -155,6 +155,7 @@ impl Node {
     }
 
     fn turn(&mut self, events: &Events, buffer: &mut [u8]) -> Result<(), Halt> {
+        self.hardware.check_code()?;
         self.sockets.network.poller.check()?;
         self.sockets.clients.begin_turn();
         if self.core.begin_turn(&mut self.sockets)? {
@@ -300,7 +301,10 @@ impl Node {
     /// Does the housekeeping of each second.
     fn tick(&mut self) -> Result<(), Halt> {
         self.sockets.monitor.keep_counts(&mut self.core);
-        self.hardware.tick()?;
+        for _ in 0..self.health().map_or(0, FrontHealth::take_damaged_requests) {
+            self.hardware.report_damaged_request();
+        }
+        self.hardware.tick();
         self.check_health()?;
         self.sockets.check_settings()?;
         self.sockets.monitor.check_port()?;

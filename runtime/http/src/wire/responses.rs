@@ -1,0 +1,136 @@
+//! The second copy of a connection's responses, and its comparison with the bytes that hyper wants to write.
+
+use hyper::StatusCode;
+use hyper::header::{HeaderName, HeaderValue};
+use std::collections::VecDeque;
+use std::mem::MaybeUninit;
+
+/// hyper sends this by itself, when a body is first read after `Expect: 100-continue`.
+const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
+const END_OF_HEAD: &[u8] = b"\r\n\r\n";
+/// The statuses with which hyper refuses a request by itself.
+const REFUSALS: [StatusCode; 3] = [
+    StatusCode::BAD_REQUEST,
+    StatusCode::URI_TOO_LONG,
+    StatusCode::REQUEST_HEADER_FIELDS_TOO_LARGE,
+];
+/// The response to a preflight can repeat each of the request's 100 headers.
+const MAX_HEADERS: usize = 128;
+/// Each write is compared again, and a slow client takes only a part of it.
+const MAX_WRITE_BYTES: usize = 256 << 10;
+/// How much memory the copy keeps between responses.
+const KEPT_BYTES: usize = 4 << 10;
+
+/// A response, without what hyper adds: the version of HTTP, `Content-Length`, `Connection` and `Date`.
+pub(crate) struct Expected {
+    pub(crate) status: StatusCode,
+    pub(crate) headers: Vec<(HeaderName, HeaderValue)>,
+    pub(crate) body: String,
+    /// Whether the request has the method `HEAD`, so that the body is left out.
+    pub(crate) is_head: bool,
+}
+
+#[derive(Default)]
+pub(super) struct Responses {
+    waiting: VecDeque<Expected>,
+    /// The response that is being written.
+    current: Vec<u8>,
+    written_bytes: usize,
+}
+
+impl Responses {
+    pub(super) fn expect(&mut self, response: Expected) {
+        self.waiting.push_back(response);
+    }
+
+    /// The part of `offered` to write now, unless it differs. `is_malformed` confirms a refusal that hyper has made by itself.
+    pub(super) fn approve<'o>(
+        &mut self,
+        offered: &'o [u8],
+        is_malformed: impl FnOnce() -> bool,
+    ) -> Option<&'o [u8]> {
+        if self.current.is_empty() {
+            self.begin(offered, is_malformed)?;
+        }
+        let rest = self.current.get(self.written_bytes..)?;
+        let count = offered.len().min(rest.len()).min(MAX_WRITE_BYTES);
+        Some(&offered[..count]).filter(|part| **part == rest[..count])
+    }
+
+    pub(super) fn note_written(&mut self, count: usize) {
+        self.written_bytes += count;
+        if self.written_bytes == self.current.len() {
+            self.written_bytes = 0;
+            self.current.clear();
+            self.current.shrink_to(KEPT_BYTES);
+        }
+    }
+
+    /// hyper always offers a whole head. It is copied before it is checked, so that no flip fits in between.
+    fn begin(&mut self, offered: &[u8], is_malformed: impl FnOnce() -> bool) -> Option<()> {
+        let mut windows = offered.windows(END_OF_HEAD.len());
+        let head_bytes = windows.position(|window| window == END_OF_HEAD)? + END_OF_HEAD.len();
+        self.current.extend_from_slice(&offered[..head_bytes]);
+        if self.current == CONTINUE {
+            return Some(());
+        }
+        let Some(mut expected) = self.waiting.pop_front() else {
+            let mut refusals = REFUSALS.into_iter().map(Expected::refusal);
+            let is_refusal =
+                refusals.any(|mut refusal| refusal.match_head(&self.current).is_some());
+            return (is_refusal && is_malformed()).then_some(());
+        };
+        expected.match_head(&self.current)?;
+        if !expected.is_head && expected.status != StatusCode::NO_CONTENT {
+            self.current.extend_from_slice(expected.body.as_bytes());
+        }
+        Some(())
+    }
+}
+
+impl Expected {
+    fn refusal(status: StatusCode) -> Expected {
+        Expected {
+            status,
+            headers: Vec::new(),
+            body: String::new(),
+            is_head: false,
+        }
+    }
+
+    /// Removes each header that it finds, so that none can count twice.
+    fn match_head(&mut self, head: &[u8]) -> Option<()> {
+        let mut headers = [const { MaybeUninit::uninit() }; MAX_HEADERS];
+        let mut response = httparse::Response::new(&mut []);
+        let parser = httparse::ParserConfig::default();
+        let parsed = parser.parse_response_with_uninit_headers(&mut response, head, &mut headers);
+        let mut length = None;
+        for header in response.headers.iter() {
+            match header.name {
+                "connection" | "date" => {}
+                "content-length" => length = Some(str::from_utf8(header.value).ok()?.parse().ok()?),
+                _ => {
+                    let is_same = |(name, value): &(HeaderName, HeaderValue)| {
+                        name.as_str() == header.name && value == header.value
+                    };
+                    let index = self.headers.iter().position(is_same)?;
+                    self.headers.swap_remove(index);
+                }
+            }
+        }
+        let needs_length =
+            self.status != StatusCode::NO_CONTENT && !(self.is_head && self.body.is_empty());
+        // The parser also accepts a line without a carriage return, which some clients do not.
+        let returns = head.iter().filter(|byte| **byte == b'\r').count();
+        let is_same = parsed == Ok(httparse::Status::Complete(head.len()))
+            && self
+                .status
+                .canonical_reason()
+                .is_none_or(|reason| response.reason == Some(reason))
+            && returns == response.headers.len() + 2
+            && response.code == Some(self.status.as_u16())
+            && self.headers.is_empty()
+            && length == needs_length.then_some(self.body.len());
+        is_same.then_some(())
+    }
+}

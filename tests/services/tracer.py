@@ -1,0 +1,164 @@
+"""Flips a bit in a running process while one of its threads is at a chosen instruction. Needs Linux on x86-64, and `perf`."""
+
+import contextlib
+import ctypes
+import os
+import random
+import signal
+import subprocess
+import tempfile
+import threading
+from pathlib import Path
+from typing import NamedTuple
+
+LIBC = ctypes.CDLL(None, use_errno=True)
+LIBC.ptrace.restype, LIBC.ptrace.argtypes = ctypes.c_long, [ctypes.c_long, ctypes.c_long, ctypes.c_ulong, ctypes.c_ulong]
+PEEK_DATA, PEEK_USER, POKE_USER, CONTINUE, STEP, DETACH, SEIZE, INTERRUPT = 2, 3, 6, 7, 9, 17, 0x4206, 0x4207
+ALL_THREADS = 0x40000000
+# In the order of the kernel's `struct user`.
+REGISTERS = ["r15", "r14", "r13", "r12", "rbp", "rbx", "r11", "r10", "r9", "r8", "rax", "rcx", "rdx", "rsi", "rdi"]
+RIP, RSP, BREAKPOINT, DEBUG_CONTROL = 128, 152, 848, 904
+# `perf` sees slow instructions more often than those after them, so the thread goes on for up to this many.
+MAX_STEPS = 16
+TARGETS = ["register", "stack", "pointee"]
+
+
+class Moment(NamedTuple):
+    """Without an address, the thread is hit wherever it is, which is mostly asleep in a system call."""
+
+    thread: str
+    address: int | None
+
+
+def confine(directory):
+    """Makes all other directories read-only for this process and its children, because a flip can change any argument of a system call."""
+    new_mounts, mount_setattr, recursive, read_only = 0x20000, 442, 0x8000, 1
+    assert LIBC.unshare(new_mounts) == 0, os.strerror(ctypes.get_errno())
+    subprocess.run(["mount", "--make-rprivate", "/"], check=True)
+    subprocess.run(["mount", "--bind", directory, directory], check=True)
+    for path, added, removed in (("/", read_only, 0), (directory, 0, read_only)):
+        change = (ctypes.c_uint64 * 4)(added, removed, 0, 0)
+        assert LIBC.syscall(mount_setattr, -1, os.fsencode(path), recursive, change, ctypes.c_size_t(32)) == 0, path
+
+
+def threads(pid):
+    """Their ids, by name."""
+    tasks = Path(f"/proc/{pid}/task").iterdir()
+    return {"main" if int(task.name) == pid else (task / "comm").read_text().strip(): int(task.name) for task in tasks}
+
+
+def sample(pid, work):
+    """Where the threads spend their time outside the kernel, while `work` runs."""
+    names = {thread: name for name, thread in threads(pid).items()}
+    with tempfile.TemporaryDirectory() as directory:
+        file = f"{directory}/samples"
+        options = ["--quiet", "--no-buildid", "--no-buildid-cache", "--event=cpu-clock:u", "--freq=10000"]
+        with subprocess.Popen(["perf", "record", *options, f"--pid={pid}", f"--output={file}"]) as perf:
+            try:
+                work()
+            finally:
+                perf.send_signal(signal.SIGINT)
+        lines = subprocess.check_output(["perf", "script", "--fields=tid,ip", f"--input={file}"], text=True).splitlines()
+    return [Moment(names[int(thread)], int(address, 16)) for thread, address in map(str.split, lines) if int(thread) in names]
+
+
+def mappings(pid):
+    """Addresses, rights and path of each."""
+    for line in Path(f"/proc/{pid}/maps").read_text().splitlines():
+        span, rights, *_, path = line.split()
+        yield range(*(int(bound, 16) for bound in span.split("-"))), rights, path
+
+
+def ptrace(request, thread, address=0, data=0):
+    ctypes.set_errno(0)
+    result = LIBC.ptrace(request, thread, address, data)
+    if error := ctypes.get_errno():
+        raise OSError(error, os.strerror(error))
+    return result % 2**64
+
+
+class Flip(threading.Thread):
+    """Waits for the moment on a thread of its own. Afterwards, `place` names the bit that has flipped, if any."""
+
+    def __init__(self, pid, moment, target):
+        super().__init__()
+        self.pid, self.moment, self.target = pid, moment, target
+        self.tracee, self.place, self.instruction = 0, None, 0
+        self.is_cancelled = False
+
+    def run(self):
+        # The process may end or restart at any time.
+        with contextlib.suppress(OSError, KeyError):
+            self.tracee = threads(self.pid)[self.moment.thread]
+            ptrace(SEIZE, self.tracee)
+            self.resume(INTERRUPT)
+            try:
+                if self.moment.address is None or self.reach(self.moment.address):
+                    self.instruction = ptrace(PEEK_USER, self.tracee, RIP)
+                    self.place = self.flip()
+            finally:
+                ptrace(DETACH, self.tracee)
+
+    def finish(self):
+        """Stops waiting for the moment."""
+        self.is_cancelled = True
+        while self.is_alive():
+            # A node ignores this signal, but its tracer wakes up.
+            tgkill = 234
+            LIBC.syscall(tgkill, self.pid, self.tracee, int(signal.SIGWINCH))
+            self.join(0.01)
+
+    def resume(self, how, pending_signal=0):
+        """Returns the signal with which the thread stops again."""
+        ptrace(how, self.tracee, 0, pending_signal)
+        _, status = os.waitpid(self.tracee, ALL_THREADS)
+        if not os.WIFSTOPPED(status):
+            raise ProcessLookupError
+        return os.WSTOPSIG(status)
+
+    def reach(self, address):
+        ptrace(POKE_USER, self.tracee, BREAKPOINT, address)
+        ptrace(POKE_USER, self.tracee, DEBUG_CONTROL, 1)
+        stop = 0
+        while stop != signal.SIGTRAP and not self.is_cancelled:
+            stop = self.resume(CONTINUE, stop)
+        ptrace(POKE_USER, self.tracee, DEBUG_CONTROL, 0)
+        steps = range(random.randrange(MAX_STEPS))
+        return stop == signal.SIGTRAP and all(self.resume(STEP) == signal.SIGTRAP for _ in steps)
+
+    def flip(self):
+        values = {name: ptrace(PEEK_USER, self.tracee, 8 * index) for index, name in enumerate(REGISTERS)}
+        # A high bit of a pointer or a length mostly causes a crash.
+        bit = random.randrange(random.choice([8, 64]))
+        if self.target == "register":
+            name = random.choice(REGISTERS)
+            ptrace(POKE_USER, self.tracee, 8 * REGISTERS.index(name), values[name] ^ 1 << bit)
+            return f"bit {bit} of {name} = {values[name]:#x}"
+        if self.target == "stack":
+            name, base, reach = "rsp", ptrace(PEEK_USER, self.tracee, RSP), 512
+        else:
+            writable = [span for span, rights, _ in mappings(self.pid) if "w" in rights]
+            pointers = [name for name, value in values.items() if any(value in span for span in writable)]
+            name = random.choice(pointers or REGISTERS)
+            base, reach = values[name], 128
+        offset = random.randrange(0, reach, 8)
+        return f"bit {bit} of [{name}+{offset}] = {self.flip_word(base + offset, bit):#x}"
+
+    def flip_word(self, address, bit):
+        """Writes only one byte, because the other threads keep running. Returns the word as it was."""
+        word = ptrace(PEEK_DATA, self.tracee, address)
+        byte = ctypes.c_uint8((word ^ 1 << bit) >> bit // 8 * 8)
+        local, remote = ((ctypes.c_size_t * 2)(start, 1) for start in (ctypes.addressof(byte), address + bit // 8))
+        one = ctypes.c_size_t(1)
+        if LIBC.process_vm_writev(self.pid, local, one, remote, one, ctypes.c_size_t(0)) != 1:
+            raise OSError(ctypes.get_errno(), "the word is not writable")
+        return word
+
+
+def function_at(layout, address):
+    """`layout` is a result of `mappings`."""
+    path = next((path for span, _, path in layout if address in span), "?")
+    offset = address - min((span.start for span, _, other in layout if other == path), default=0)
+    found = subprocess.run(["addr2line", "--functions", "--demangle", f"--exe={path}", hex(offset)], capture_output=True, text=True)
+    name = found.stdout.partition("\n")[0]
+    return f"{name} ({Path(path).name}+{offset:#x})"
