@@ -120,9 +120,9 @@ pub(super) fn keep_pipes(readings: [&mut Reading; 2]) -> Result<(), Failed> {
         Ok::<_, Failed>(Vec::from_iter(pipes.cloned()))
     })?;
     let open = way_in();
-    for index in 0..pipes[0].len() {
+    for paths in pipes[0].iter().zip(&pipes[1]).map(<[_; 2]>::from) {
         twice("an input", |side| {
-            let path = &pipes[side][index];
+            let path = paths[side];
             let read = || {
                 Bounded::stream(open(path)?).read(MAX_PIPE_BYTES, "a pipe into a job with a state")
             };

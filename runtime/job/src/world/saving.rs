@@ -20,7 +20,9 @@ const DAMAGED: Damaged = Damaged("the new state");
 impl<'a> World<'a> {
     /// What the first and the last side know of the state. In `plain` mode, they are the same side.
     fn carried(&self) -> Result<[&'a Carried; 2], Failed> {
-        let [first, last] = self.schedules().map(|schedule| schedule.plan.state.as_ref());
+        let [first, last] = self
+            .schedules()
+            .map(|schedule| schedule.plan.state.as_ref());
         Ok([first.ok_or(DAMAGED)?, last.ok_or(DAMAGED)?])
     }
 
