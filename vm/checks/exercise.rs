@@ -418,6 +418,24 @@ pub(crate) fn exercise(opcode: Opcode, types: &Types, code: &mut Assembler) {
                 ty: list,
             }
         }
+        Opcode::MulDecimal => I::MulDecimal {
+            dst: PLACE,
+            left: RECORD,
+            right: RECORD,
+            ty: types.pair,
+        },
+        Opcode::DivDecimal => I::DivDecimal {
+            dst: PLACE,
+            left: RECORD,
+            right: RECORD,
+            ty: types.pair,
+        },
+        Opcode::RoundDecimal => I::RoundDecimal {
+            dst: PLACE,
+            left: RECORD,
+            precision: THREE,
+            ty: types.pair,
+        },
         Opcode::ListConcat => I::ListConcat {
             dst: PLACE,
             left: LIST,

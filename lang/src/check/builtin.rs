@@ -144,6 +144,9 @@ impl Checker<'_> {
         if let Some(value) = self.native_call(name, arguments, span) {
             return value;
         }
+        if let Some(operation) = self.decimal_instruction(name) {
+            return self.decimal_instruction_call(operation, name, arguments, span);
+        }
         if let Some(value) = self.service_call(name, arguments, hint, span) {
             return value;
         }

@@ -81,6 +81,36 @@ impl Checker<'_> {
         self.library_value(DECIMAL, function, given, span)
     }
 
+    /// The instruction that `std.decimal` means by this name.
+    pub(super) fn decimal_instruction(&self, name: &ast::Name) -> Option<OnDecimals> {
+        (self.functions.module == DECIMAL).then_some(())?;
+        Some(match name.text.strip_prefix("native_decimal_")? {
+            "product" => OnDecimals::Mul,
+            "quotient" => OnDecimals::Div,
+            "rounded" => OnDecimals::Round,
+            _ => return None,
+        })
+    }
+
+    pub(super) fn decimal_instruction_call(
+        &mut self,
+        operation: OnDecimals,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        let ty = self.names.decimal?;
+        let right_type = match operation {
+            OnDecimals::Round => self.names.basic.int,
+            _ => ty,
+        };
+        let [left, right] = self.arguments(name, arguments)?;
+        let (left, right) = (self.expr_of(left, ty)?, self.expr_of(right, right_type)?);
+        let operator = Arithmetic::Decimal(operation, ty);
+        let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
+        Some(Expr::new(kind, ty, span))
+    }
+
     pub(super) fn negated_decimal(&mut self, value: Expr, span: Span) -> Option<Expr> {
         match self.constant_decimal(&value) {
             Some(number) => self.decimal_expr(-number, span),

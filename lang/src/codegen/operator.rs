@@ -124,6 +124,26 @@ pub(super) fn arithmetic_instruction(
             third: right,
             which: NativeId(native as u32),
         },
+        Arithmetic::Decimal(operation, ty) => match operation {
+            OnDecimals::Mul => Instruction::MulDecimal {
+                dst,
+                left,
+                right,
+                ty,
+            },
+            OnDecimals::Div => Instruction::DivDecimal {
+                dst,
+                left,
+                right,
+                ty,
+            },
+            OnDecimals::Round => Instruction::RoundDecimal {
+                dst,
+                left,
+                precision: right,
+                ty,
+            },
+        },
         Arithmetic::Join => Instruction::Concat { dst, left, right },
         Arithmetic::JoinLists(ty) => Instruction::ListConcat {
             dst,

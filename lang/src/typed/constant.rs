@@ -155,6 +155,7 @@ fn fold(operator: Arithmetic, left: i64, right: i64) -> Option<i64> {
         Arithmetic::Div => left.checked_div(right),
         Arithmetic::Rem => left.checked_rem(right),
         Arithmetic::Float(_)
+        | Arithmetic::Decimal(..)
         | Arithmetic::Join
         | Arithmetic::JoinLists(_)
         | Arithmetic::JoinItems(_) => None,

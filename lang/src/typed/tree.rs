@@ -547,12 +547,22 @@ pub(crate) enum Arithmetic {
     Rem,
     /// An operator on floats, by its native function.
     Float(Native),
+    /// An operation on the record of `std.decimal`, which has this type. Only that module uses these.
+    Decimal(OnDecimals, TypeId),
     /// `+` on text or bytes.
     Join,
     /// `+` on lists of this type.
     JoinLists(TypeId),
     /// The texts or bytes in a list of this type, with the right side between them.
     JoinItems(TypeId),
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OnDecimals {
+    Mul,
+    Div,
+    /// The right operand is the precision.
+    Round,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -210,7 +210,8 @@ fn a_defective_core_changes_no_result_or_state_of_a_job_that_asks_for_two_cores(
     let project = Project::new("job");
     let job = format!("two-cores = true\n{JOB}");
     file(&project.0.join("start"), "pasc.toml", job);
-    project.assert_either_core_is_caught("run", &["IN-TABLE", "IN-ARCHIVE", "IN-STATE", "IN-HANDLER"]);
+    project
+        .assert_either_core_is_caught("run", &["IN-TABLE", "IN-ARCHIVE", "IN-STATE", "IN-HANDLER"]);
     project.assert_either_core_is_caught("run --input rows=-", &["IN-TABLE"]);
     project.assert_either_core_is_caught("run --dry-run", &["IN-HANDLER"]);
 }

@@ -74,7 +74,10 @@ fn a_job_file_can_ask_for_two_cores() {
         run_in(&folder, "run")
     };
     let on_one = run_job(false);
-    assert!(on_one.0 == Some(0) && on_one.1.contains("total"), "{on_one:?}");
+    assert!(
+        on_one.0 == Some(0) && on_one.1.contains("total"),
+        "{on_one:?}"
+    );
     let on_two = run_job(true);
     let has_one_core = on_two.2.contains("`--two-cores` is not possible here");
     assert!(on_two == on_one || has_one_core, "{on_two:?}");

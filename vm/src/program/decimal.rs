@@ -1,6 +1,6 @@
 //! The values of `Decimal` in `std.decimal`: exact numbers with up to 18 digits before the point and 18 after it.
 //!
-//! To the machine, such a value is a record of two integers. The native functions and the compiler's constants calculate with this type.
+//! To the machine, such a value is a record of two integers. Instructions, native functions and the compiler's constants calculate with this type.
 
 use super::host_value::Value;
 use super::types::{Field, Type, TypeTable};
@@ -10,6 +10,8 @@ use std::fmt;
 /// The number of digits on each side of the point.
 pub const PLACES: u32 = 18;
 const ONE: u128 = 10u128.pow(PLACES);
+/// The fields that an instruction gives if it has no result.
+pub(crate) const NO_RESULT: [i64; 2] = [ONE as i64, 0];
 
 /// A number whose fields are in range, and do not differ in sign.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -57,6 +59,7 @@ impl Precision {
     }
 
     /// Rounds a size with these fields, and `rest / divisor` of another unit.
+    #[inline(always)]
     fn round(
         self,
         is_negative: bool,
@@ -92,6 +95,20 @@ impl Precision {
     }
 }
 
+/// Whether these are the fields of a number that is too small for a sum to overflow.
+#[inline(always)]
+pub(crate) fn is_small(whole: i64, fraction: i64) -> bool {
+    whole.unsigned_abs() < ONE as u64 / 4 && Decimal::from_fields(whole, fraction).is_some()
+}
+
+/// What must go from a sum's fraction to its whole part, so that both are in range and have the same sign.
+#[inline(always)]
+pub(crate) fn carry(whole: i64, fraction: i64) -> i64 {
+    let is_up = fraction > 0 && (whole < 0 || fraction >= ONE as i64);
+    let is_down = fraction < 0 && (whole > 0 || fraction <= -(ONE as i64));
+    i64::from(is_up) - i64::from(is_down)
+}
+
 /// The quotient and the remainder. Dividing 128 bits is slow, and many operands need no division.
 fn divide(number: u128, divisor: u128) -> (u128, u128) {
     let quotient = if number < divisor {
@@ -122,10 +139,11 @@ impl Decimal {
     }
 
     /// The number with these fields, if they are in range and do not differ in sign.
+    #[inline(always)]
     pub fn from_fields(whole: i64, fraction: i64) -> Option<Decimal> {
-        let number = Decimal { whole, fraction };
-        let is_in_range = number.sizes().iter().all(|size| *size < ONE);
-        (is_in_range && whole.signum() * fraction.signum() >= 0).then_some(number)
+        let is_in_range = whole.unsigned_abs().max(fraction.unsigned_abs()) < ONE as u64;
+        let is_valid = is_in_range && whole.signum() * fraction.signum() >= 0;
+        is_valid.then_some(Decimal { whole, fraction })
     }
 
     /// The fields `whole` and `fraction`.
@@ -164,6 +182,12 @@ impl Decimal {
         Decimal::from_units(self.units() + other.units())
     }
 
+    pub(crate) fn checked_round(self, precision: Precision) -> Option<Decimal> {
+        let sizes = self.fields().map(i64::unsigned_abs);
+        precision.round(self.is_negative(), sizes, 0, ONE)
+    }
+
+    #[inline]
     pub fn checked_mul(self, other: Decimal, precision: Precision) -> Option<Decimal> {
         let [whole, fraction] = self.sizes();
         let [other_whole, other_fraction] = other.sizes();
@@ -174,6 +198,7 @@ impl Decimal {
         precision.round(self.is_negative() != other.is_negative(), fields, rest, ONE)
     }
 
+    #[inline]
     pub fn checked_div(self, other: Decimal, precision: Precision) -> Option<Decimal> {
         let is_negative = self.is_negative() != other.is_negative();
         if let [divisor @ (1..), 0] = other.sizes() {

@@ -10,6 +10,7 @@
 //! A file that reads without an error may still hold a program that no compiler made;
 //! [`crate::program::verify`] judges that.
 
+use super::instructions::Opcode;
 use super::marks::Marks;
 use super::natives::Native;
 use super::packing::Form;
@@ -20,7 +21,7 @@ pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
 pub const VERSION: u32 = 9;
 /// The latest version for a program that uses only what 0.1.3 has.
-const BEFORE_APPENDS: u32 = 8;
+const FORMAT_8: u32 = 8;
 /// The latest version for a program that uses only what 0.1.2 has. That release must refuse all others; for example, it would mistake the
 /// mark of an open message for a mailbox.
 const RELEASED: u32 = 7;
@@ -76,10 +77,10 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let is_recent = program.calls(Native::FailWith)
         || program.prebuilt().next().is_some()
         || program.migrations_record().is_some();
-    let version = if program.appends_in_attempts() {
+    let version = if is_after_format_8(program) {
         VERSION
     } else if is_after_format_7(program) {
-        BEFORE_APPENDS
+        FORMAT_8
     } else if is_recent {
         RELEASED
     } else {
@@ -93,6 +94,15 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     } else {
         Ok(bytes)
     }
+}
+
+fn is_after_format_8(program: &Program) -> bool {
+    let on_decimals = Opcode::MulDecimal..=Opcode::RoundDecimal;
+    let mut instructions = program.instructions();
+    program.appends_in_attempts()
+        || program.calls(Native::DecimalIsSmall)
+        || program.calls(Native::DecimalCarry)
+        || instructions.any(|(_, instruction)| on_decimals.contains(&instruction.opcode()))
 }
 
 fn is_after_format_7(program: &Program) -> bool {

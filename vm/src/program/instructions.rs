@@ -126,6 +126,9 @@ macro_rules! instruction_table {
             less_float = 0x28, LtFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left < right, as floats";
             less_equal_float = 0x29, LeFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left <= right, as floats";
             convert_int = 0x2a, ConvertInt, Straight, (dst: Reg @ A, src: Reg @ B), (Pure, Plain), "dst = the nearest float to the integer src";
+            mul_decimal = 0x2b, MulDecimal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Acts, New), "dst = left * right, rounded half to even, as a new decimal in the arena; if there is no result, its field whole is 10^18";
+            div_decimal = 0x2c, DivDecimal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Acts, New), "like mul_decimal, but for left / right";
+            round_decimal = 0x2d, RoundDecimal, Straight, (dst: Reg @ A, left: Reg @ B, precision: Reg @ C, ty: TypeId @ I), (Acts, New), "like mul_decimal, but rounds left; precision is 8 times the places plus the rounding";
             list_borrow = 0x73, ListBorrow, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "appends value to the new list at place, without copying its strings and collections; once sealed, that list can only be read";
             list_arrange = 0x74, ListArrange, Straight, (place: Reg @ A, ty: TypeId @ I), (Changes, Nothing), "sorts the list that list_borrow has filled at place; equal elements keep their order";
         }

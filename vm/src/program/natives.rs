@@ -64,6 +64,8 @@ macro_rules! native_table {
             179 DecimalRem(Bytes, Int, Int) -> Bytes = decimal::decimal_rem, "like `decimal_mul`, but for the remainder";
             180 DecimalParse(Text) -> Bytes = decimal::decimal_parse, "like `decimal_mul`, but for the number in a text";
             181 DecimalToText(Int, Int, Int) -> Text = decimal::decimal_to_text, "the decimal with these fields, with at least this many places; empty if any of them is invalid";
+            182 DecimalIsSmall(Int, Int) -> Bool = decimal::decimal_is_small, "whether these are the fields of a decimal that is too small for a sum to overflow";
+            183 DecimalCarry(Int, Int) -> Int = decimal::decimal_carry, "what must go from the sum of two fractions to the sum of their whole parts: -1, 0 or 1";
             192 ShareBytes(Bytes, Int, Int) -> Bytes = slices::share_bytes, "like `slice_bytes`, but a long result shares its bytes with the argument";
             193 ShareText(Text, Int, Int) -> Text = slices::share_text, "like `slice_text`, but a long result shares its bytes with the argument";
             194 ShareTrimmed(Text) -> Text = slices::share_trimmed, "like `trim`, but a long result shares its bytes with the argument";

@@ -165,9 +165,36 @@ fn padded(whole: i64, fraction: i64, places: i64) -> Result<String> {
     to_text(&number, Some(places.max(needed as i64)))
 }
 
-/// The native functions of `std.decimal`, which fail with an empty result. Here, the left operand is a list.
+/// The native functions of `std.decimal`, which fail with an empty or marked result. Here, the left operand is a list.
 pub(super) fn native(name: &str, arguments: &[Value]) -> Value {
+    let marked = |result: Result| {
+        result.unwrap_or_else(|_| {
+            let Value::Compound(shape, _) = &arguments[0] else {
+                panic!("`{name}` takes a decimal");
+            };
+            let fields = [10i64.pow(18), 0].map(Value::Int);
+            Value::Compound(shape.clone(), Rc::new(fields.into()))
+        })
+    };
+    let combined = |operator| marked(arithmetic(operator, &arguments[0], &arguments[1]));
     let operator = match name {
+        "is_small" => {
+            let number = of_fields(arguments[0].int(), arguments[1].int());
+            let limit = ten_to(36) / 4u8;
+            return Value::Bool(number.is_ok_and(|it| it.magnitude() < limit.magnitude()));
+        }
+        "carry" => {
+            let whole = arguments[0].int();
+            let sum = whole * ten_to(18) + arguments[1].int();
+            return Value::Int((sum / ten_to(18) - whole).try_into().unwrap());
+        }
+        "product" => return combined(Mul),
+        "quotient" => return combined(Div),
+        "rounded" => {
+            let (places, rounding) = (arguments[1].int() / 8, arguments[1].int() % 8);
+            let round = |number| calculate(Mul, number, ten_to(18), places, rounding);
+            return marked(units(&arguments[0]).and_then(round));
+        }
         "parse" => {
             let number = parse_strictly(str::from_utf8(arguments[0].bytes()).unwrap());
             return Value::Bytes(number.map_or(Vec::new(), |it| it.encode()).into());

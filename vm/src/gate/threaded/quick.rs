@@ -7,6 +7,7 @@ pub(super) use super::operands::Quick;
 use super::operands::{A, B, C, D};
 use crate::memory::state::TOP;
 use crate::memory::{LANE, Role, at};
+use crate::program::decimal;
 use crate::program::float::order_key;
 use crate::values::list::quick as list;
 use crate::values::native::quick as native;
@@ -157,6 +158,8 @@ cases! { |x|
     float_negate = FloatNegate => x.rounded(-x.float(B))?;
     float_abs = FloatAbs => x.rounded(x.float(B).abs())?;
     float_sqrt = FloatSqrt => x.rounded(x.float(B).sqrt())?;
+    decimal_is_small = DecimalIsSmall => decimal::is_small(x.int(B), x.int(C)).into();
+    decimal_carry = DecimalCarry => decimal::carry(x.int(B), x.int(C)).cast_unsigned();
     decimal_operand = DecimalOperand => native::decimal_operand(x.memory, [x.get(B), x.get(C), x.get(D)])?;
     unpack_signed_little = UnpackSignedLittle => native::whole_word(x.memory, x.get(B), x.get(C), x.get(D))?;
     remaining = Remaining => if x.get(B) == 0 { x.memory.work.fuel.left().min(i64::MAX as u64) } else { return None };

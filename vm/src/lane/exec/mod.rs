@@ -6,6 +6,7 @@
 mod arithmetic;
 mod control;
 mod data;
+mod decimals;
 mod floats;
 mod keep;
 mod lists;

@@ -9,7 +9,7 @@ use super::roots::Roots;
 use super::rules::{Registers, Wrong, wrong};
 use crate::program::abi::entry_value;
 use crate::program::instructions::{Offset, Reg};
-use crate::program::types::{Type, TypeId};
+use crate::program::types::{Field, Type, TypeId};
 
 impl Typing<'_> {
     /// The kind of a register that is read.
@@ -55,6 +55,23 @@ impl Typing<'_> {
             Ok(kind.roots().spanning(types.width(ty)))
         } else {
             wrong(format!("r{} is not of type {}", register.0, types.name(ty)))
+        }
+    }
+
+    /// The result of an instruction on decimals. To the machine, any record of two integers is a decimal.
+    pub(super) fn new_decimal(
+        &mut self,
+        registers: &Registers,
+        operand: Reg,
+        ty: TypeId,
+    ) -> Result<Kind, Wrong> {
+        let types = &self.program.types;
+        let is_int = |field: &Field| types.get(field.ty) == Some(&Type::Int);
+        match types.get(ty) {
+            Some(Type::Record { fields, .. }) if fields.len() == 2 && fields.iter().all(is_int) => {
+                self.own(registers, operand, ty)
+            }
+            _ => wrong("the type is not a record of two integers"),
         }
     }
 

@@ -381,6 +381,30 @@ impl Typing<'_> {
                 self.replace(registers, place, ty, Roots::NONE)?;
                 None
             }
+            I::MulDecimal {
+                dst,
+                left,
+                right,
+                ty,
+            }
+            | I::DivDecimal {
+                dst,
+                left,
+                right,
+                ty,
+            } => {
+                self.value(registers, right, ty)?;
+                Some((dst, self.new_decimal(registers, left, ty)?))
+            }
+            I::RoundDecimal {
+                dst,
+                left,
+                precision,
+                ty,
+            } => {
+                self.int(registers, precision)?;
+                Some((dst, self.new_decimal(registers, left, ty)?))
+            }
             I::ListConcat {
                 dst,
                 left,

@@ -1,4 +1,4 @@
-//! Native functions on `Decimal`.
+//! Native functions on `Decimal`. `*`, `/` and rounding have instructions instead.
 //!
 //! A native function takes three words and gives one, but an operation needs five and gives two. So the left operand and the result
 //! travel as bytes. No operation fails: its result is empty instead, and `std.decimal` then finds out why.
@@ -7,11 +7,25 @@ use super::number::{MAX_INT_DIGITS, digits_of};
 use super::{ByteRange, Words};
 use crate::base::error::Stop;
 use crate::memory::{Memory, Role, at};
-use crate::program::decimal::{Decimal, PLACES, Precision};
+use crate::program::decimal::{Decimal, PLACES, Precision, carry, is_small};
 use crate::values::bytes;
 
-/// What an operation costs in instructions.
-const FUEL: u64 = 8;
+/// What a product, a quotient or a conversion costs in instructions.
+pub(crate) const FUEL: u64 = 8;
+
+pub(super) fn decimal_is_small<R: Role>(
+    _: &mut Memory<'_, R>,
+    [whole, fraction, _]: Words,
+) -> Result<u64, Stop> {
+    Ok(is_small(whole.cast_signed(), fraction.cast_signed()).into())
+}
+
+pub(super) fn decimal_carry<R: Role>(
+    _: &mut Memory<'_, R>,
+    [whole, fraction, _]: Words,
+) -> Result<u64, Stop> {
+    Ok(carry(whole.cast_signed(), fraction.cast_signed()).cast_unsigned())
+}
 
 pub(super) fn decimal_operand<R: Role>(
     memory: &mut Memory<'_, R>,

@@ -5,7 +5,7 @@
 //! `failure.rs` and `extension.rs`, the result depends only on the arguments.
 
 mod counted;
-mod decimal;
+pub(crate) mod decimal;
 mod extension;
 mod failure;
 pub(crate) mod float;
