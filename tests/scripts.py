@@ -70,6 +70,7 @@ SHORT = {
     "metrics": ["tests/servers/metrics.py"],
     "library": ["tests/stdlib/compare.py --cases 20000"],
     "http": ["tests/services/calls.py", "tests/services/descriptors.py"],
+    "buffers": ["tests/services/flips.py --flips 100"],
     "readme": ["tests/docs/first_service.py"],
     "recovery": ["tests/docs/recovery.py"],
 }
@@ -92,6 +93,7 @@ LONG = {
         "tests/services/flips.py",
         "tests/services/flips.py --unprotected --flips 300",
     ],
+    "served-flips": ["tests/services/work_flips.py", "tests/services/work_flips.py --mode plain --flips 1000"],
     "older-releases": [
         f"{server}/upgrade.py --seconds 2 --release {commit}"
         for commit in ("836a23e", "7fa589d", "f147907", "f4d0b75")

@@ -1,13 +1,11 @@
 #!/usr/bin/env python3
 """Flips bits in the values that a member of a service holds while it serves: in its state, its log and its HTTP buffers.
 
-Clients check every answer, and in the end every member's data. With --unprotected, the program is not hardened and clients send no
-digests; that run must go wrong."""
+Ordinary clients, which send no digests, check every answer, and in the end every member's data. With --unprotected, the program is
+not hardened; that run must go wrong."""
 
-import base64
 import collections
 import contextlib
-import hashlib
 import http.client
 import json
 import random
@@ -33,10 +31,6 @@ KEYS_PER_CLIENT = 10
 VALUE = re.compile(rb"VALUE([0-9a-f]{32})")
 
 
-def digest(body):
-    return f"sha-256=:{base64.b64encode(hashlib.sha256(body).digest()).decode()}:"
-
-
 class Client:
     def __init__(self, number, port, is_protected):
         self.keys, self.port, self.is_protected = range(number * KEYS_PER_CLIENT, (number + 1) * KEYS_PER_CLIENT), port, is_protected
@@ -51,10 +45,8 @@ class Client:
             connection.send(body[-1:])
             response = connection.getresponse()
             answer = response.read()
-            if response.status == 400:
-                self.counts["damaged requests refused"] += 1
-            elif response.status == 200 and self.is_protected and response.getheader("Content-Digest") != digest(answer):
-                self.counts["damaged answers refused"] += 1
+            if 400 <= response.status < 500:
+                self.counts["invented refusals"] += 1
             elif response.status == 200:
                 return json.loads(answer)["body"]["value"]
         return None
@@ -66,7 +58,6 @@ class Client:
             name, fields["value"] = "Put", f"VALUE{random.randbytes(16).hex()}"
             self.values[key], headers["Idempotency-Key"] = fields["value"], random.randbytes(16).hex()
         body = json.dumps(fields).encode()
-        headers |= {"Content-Digest": digest(body)} if self.is_protected else {}
         for _ in range(1000 if self.is_protected else 20):
             if (value := self.attempt(name, body, headers)) is not None:
                 self.counts["answers" if value == self.values[key] else "wrong answers"] += 1
@@ -129,7 +120,7 @@ def main():
                 stored = service.ask("POST", "/Get", json.dumps({"key": key}), member=each)["body"]["value"]
                 counts["wrong values stored"] += stored != value
         counts["restarts"] = member.log().count("corruption detected")
-    is_right = counts["wrong answers"] == counts["wrong values stored"] == 0
+    is_right = counts["wrong answers"] == counts["invented refusals"] == counts["wrong values stored"] == 0
     summary = ", ".join(f"{count} {name}" for name, count in counts.items())
     verdict(not is_right if options.unprotected else is_right and not counts["calls without an answer"], f"{flips} flips: {summary}")
 

@@ -29,8 +29,11 @@ on Fail { total = bytes.framed(b"", total + 9).len() }
 on Read { reply Total { total, upgrades } }
 on upgrade { upgrades += 1 }
 """
-# This compiles to native functions that members of earlier releases do not know.
-INTEREST = "owed = decimal.mul(decimal.add(owed, decimal.of(1, 0)), decimal.of(99, 2), 6, Rounding.HalfEven)"
+# This compiles to instructions and native functions that members of earlier releases do not know.
+INTEREST = """
+owed = decimal.mul(decimal.add(owed, decimal.of(1, 0)), decimal.of(99, 2), 6, Rounding.HalfEven)
+owed = decimal.round(owed, 4, Rounding.Up)
+"""
 WITH_DECIMALS = (
     PROGRAM.replace("use std.bytes", "use std.bytes\nuse std.decimal")
     .replace("state { ", "state { owed: Decimal = decimal.zero, ")

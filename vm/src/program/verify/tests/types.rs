@@ -171,3 +171,30 @@ fn what_is_loaded_has_the_type_of_the_field() {
         "r0 is not of type Vote",
     );
 }
+
+#[test]
+fn instructions_on_decimals_take_only_records_of_two_integers() {
+    let (dst, left) = (R[1], R[0]);
+    let place = I::Place {
+        dst: left,
+        of: VOTE,
+    };
+    let ty = id().vote;
+    let product = I::MulDecimal {
+        dst,
+        left,
+        right: left,
+        ty,
+    };
+    refused_at_last(
+        &[place, product],
+        "the type is not a record of two integers",
+    );
+    let rounded = I::RoundDecimal {
+        dst,
+        left,
+        precision: left,
+        ty,
+    };
+    refused_at_last(&[place, rounded], "r0 is not an int");
+}
