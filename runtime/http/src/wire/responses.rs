@@ -108,6 +108,8 @@ impl Expected {
         for header in response.headers.iter() {
             match header.name {
                 "connection" | "date" => {}
+                // A flip can turn the space before a number into a zero.
+                "content-length" if matches!(header.value, [b'0', _, ..]) => return None,
                 "content-length" => length = Some(str::from_utf8(header.value).ok()?.parse().ok()?),
                 _ => {
                     let is_same = |(name, value): &(HeaderName, HeaderValue)| {
