@@ -2,8 +2,10 @@
 //! its place.
 
 use crate::common::{
-    binary, content, example_records, file, folder, in_home, pasc, program_of, records, text,
+    binary, command, content, example_records, file, folder, in_home, pasc, program_of, records,
+    text,
 };
+use std::io::Write;
 use std::path::Path;
 
 const ACCEPTOR: &str = "examples/acceptor/acceptor.pasc";
@@ -154,6 +156,60 @@ fn a_conversion_does_not_overwrite_the_program_and_follows_links() {
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(link.is_symlink());
     assert_eq!(bytes(&target), content(trace).as_bytes());
+
+    std::fs::remove_file(&target).unwrap();
+    convert(&folder, trace, "link.jsonl");
+    assert!(link.is_symlink());
+    assert_eq!(bytes(&target), content(trace).as_bytes());
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn conversions_to_a_redirected_stdout_follow_each_other() {
+    let folder = folder("trace_descriptor");
+    let trace = "examples/acceptor/trace.jsonl";
+    // A test of `/dev/stdout` itself could replace that link for the whole system.
+    let link = folder.join("out.jsonl");
+    std::os::unix::fs::symlink("/proc/self/fd/1", &link).unwrap();
+    let path = text(&folder.join("all.jsonl"));
+    let mut all = std::fs::File::create(&path).unwrap();
+    for _ in 0..3 {
+        let mut command = command(&["trace", "convert", ACCEPTOR, trace, &text(&link)]);
+        let ran = command.stdout(all.try_clone().unwrap()).output().unwrap();
+        assert!(ran.status.success(), "{ran:?}");
+    }
+    all.write_all(b"after\n").unwrap();
+    assert!(link.is_symlink());
+    assert_eq!(
+        bytes(&path),
+        (content(trace).repeat(3) + "after\n").as_bytes()
+    );
+}
+
+#[test]
+fn a_strict_conversion_keeps_its_old_output_after_a_doubt() {
+    let folder = folder("trace_strict");
+    let output = text(&folder.join("counted.frames"));
+    let convert = |rows: &str| {
+        let input = file(&folder, "rows.csv", rows);
+        let program = "docs/first/counter.pasc";
+        pasc(&[
+            "trace",
+            "convert",
+            program,
+            &input,
+            &output,
+            "--as",
+            "Increment",
+            "--strict",
+        ])
+    };
+    assert_eq!(convert("by\n2\n3\n").code, 0);
+    let before = bytes(&output);
+    let ran = convert("by,pasc_check\n2,2:00000000\n");
+    assert_eq!(ran.code, 1, "{}", ran.err);
+    assert!(ran.err.contains("fails its checksums"), "{}", ran.err);
+    assert_eq!(bytes(&output), before);
 }
 
 #[test]

@@ -7,6 +7,7 @@ pub mod exit;
 pub mod file_kind;
 #[doc(hidden)]
 pub mod interrupt;
+mod links;
 mod outlet;
 pub mod output;
 #[doc(hidden)]

@@ -4,6 +4,7 @@
 //! failed write ends it with code 5. Nothing counts as written before `finish` has returned.
 
 use crate::exit::Failed;
+use crate::links;
 use crate::outlet::{BUFFER_BYTES, Outlet};
 use crate::streams::stdout_is_closed;
 use crate::sum::Sum;
@@ -137,9 +138,7 @@ pub fn protect_inputs(output: &Path) -> Result<(), Failed> {
 /// Whether a path such as `/dev/stdout` stands for a file that the shell has opened.
 #[doc(hidden)]
 pub fn names_descriptor(path: &Path) -> bool {
-    ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc/self/fd"]
-        .iter()
-        .any(|start| path.starts_with(start))
+    links::descriptor(path).is_some()
 }
 
 /// Creates a file with the permissions of the one that it will replace, and with its owner if that is allowed.
@@ -199,13 +198,13 @@ enum Destination {
         out: Output<File>,
         /// The file as messages name it.
         name: PathBuf,
-        /// `None` for devices and pipes.
+        /// `None` for devices, pipes and descriptors.
         replacement: Option<Replacement>,
     },
 }
 
 impl Target {
-    /// Opens a target. A regular file keeps its old content until `finish`; devices and pipes are
+    /// Opens a target. A regular file keeps its old content until `finish`; devices, pipes and descriptors are
     /// written to at once.
     pub fn create(path: &Path) -> Result<Target, Failed> {
         if path.as_os_str() == "-" {
@@ -220,14 +219,11 @@ impl Target {
     pub fn replace(path: &Path) -> Result<Target, Failed> {
         inputs::release(path);
         let replaced = path.metadata().ok();
-        let created = match &replaced {
-            Some(found) if !found.is_file() => File::create(path).map(|file| (file, None)),
-            // As in `--junit /dev/stdout >> log`.
-            Some(found) if found.len() > 0 && names_descriptor(path) => File::options()
-                .append(true)
-                .open(path)
-                .map(|file| (file, None)),
-            _ => Replacement::create(path, replaced.as_ref()),
+        let in_place = |file| (file, None);
+        let created = match (links::descriptor(path), &replaced) {
+            (Some(name), _) => links::open_descriptor(&name).map(in_place),
+            (None, Some(found)) if !found.is_file() => File::create(path).map(in_place),
+            (None, _) => Replacement::create(path, replaced.as_ref()),
         };
         let (file, replacement) = created.map_err(|error| Failed::write(path.display(), &error))?;
         Ok(Target(Destination::File {

@@ -26,7 +26,7 @@ impl Unfinished {
     ) -> Result<(T, Unfinished), E> {
         signals::watch();
         // A link stays a link: the file that it names is replaced.
-        let place = place.canonicalize().unwrap_or_else(|_| place.to_owned());
+        let place = crate::links::destination(place);
         let mut name = place.clone().into_os_string();
         name.push(format!(".{}.part", std::process::id()));
         let new = Unfinished {
