@@ -449,6 +449,17 @@ fn intact_checks_are_stripped() {
 }
 
 #[test]
+fn checks_that_are_no_longer_last_are_a_doubt() {
+    for text in [
+        "payee,amount,pasc_check,note\na,1,2:00000000,x\n",
+        "pasc_check,payee,amount\n2:00000000,a,1\n",
+        "{\"amount\": 1, \"pasc_check\": \"1:00000000\", \"payee\": \"a\"}\n",
+    ] {
+        assert_doubt(files(&[text]), Cause::WrongChecksum, "line 1");
+    }
+}
+
+#[test]
 fn a_changed_or_cut_off_file_with_checks_is_a_doubt() {
     let object = "{\"payee\": \"a\", \"amount\": 1}\n";
     for (texts, is_csv) in [

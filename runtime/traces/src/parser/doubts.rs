@@ -83,7 +83,7 @@ impl PresentFile {
         let problem = tally.checks.problem_up_to(line)?;
         self.has_wrong_checksum = true;
         let text = format!(
-            "{name}: the file fails its checksums: {problem}; to edit such a file on purpose, first remove the checks with `pasc verify --print`"
+            "{name}: the file fails its checksums: {problem}; to edit such a file on purpose, start from the original, and remove its checks with `pasc verify --print`"
         );
         Some(Doubt::new(Cause::WrongChecksum, text))
     }

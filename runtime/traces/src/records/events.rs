@@ -20,6 +20,7 @@ pub(super) struct Events {
     /// The keys that lead to the array of records. It is empty if the records are at the top.
     path: Vec<String>,
     is_inside: bool,
+    is_first: bool,
     /// The parts of the present record.
     nodes: Vec<Node>,
     /// The present record without its check, if it has one.
@@ -38,6 +39,7 @@ impl Events {
                 .map(str::to_owned)
                 .collect(),
             is_inside: false,
+            is_first: true,
             nodes: Vec::new(),
             unchecked: Vec::new(),
             checks,
@@ -122,6 +124,12 @@ impl Events {
                     text = without_check(text, &mut self.unchecked);
                 }
                 let fields = Fields::Object(parts);
+                if std::mem::take(&mut self.is_first)
+                    && self.checks == Checks::Unseen
+                    && fields.members().iter().any(|it| it.name == checksums::NAME)
+                {
+                    self.checks = Checks::Moved;
+                }
                 let taken = is_record.then(|| take(&Scanned { fields, text, line }));
                 self.objects.skip_value(object.length);
                 return Ok(taken);

@@ -75,6 +75,8 @@ pub(crate) struct Scanned<'r, 't> {
 enum Checks {
     Unseen,
     Seen,
+    /// They are not in the last column or key, so the file has been edited.
+    Moved,
     /// The program declares a field of that name, so they are ordinary data.
     Declared,
 }
@@ -172,8 +174,8 @@ impl Records {
     #[inline]
     pub(crate) fn has_checks(&self) -> bool {
         match &self.format {
-            Format::Table(table) => matches!(table.checks, Checks::Seen),
-            Format::Events(events) => matches!(events.checks, Checks::Seen),
+            Format::Table(table) => matches!(table.checks, Checks::Seen | Checks::Moved),
+            Format::Events(events) => matches!(events.checks, Checks::Seen | Checks::Moved),
             Format::Lines(_) => false,
         }
     }

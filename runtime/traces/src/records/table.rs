@@ -148,13 +148,10 @@ impl Table {
             table.least_header_bytes = distinct.iter().map(String::len).sum();
             table.header = Some(table.cells.row().to_owned());
             table.cells.trimmed = 0;
-            if checks == Checks::Unseen
-                && table
-                    .names
-                    .last()
-                    .is_some_and(|name| name == checksums::NAME)
-            {
-                table.checks = Checks::Seen;
+            let is_check = |name: &String| name == checksums::NAME;
+            if checks == Checks::Unseen && table.names.iter().any(is_check) {
+                let is_last = table.names.last().is_some_and(is_check);
+                table.checks = if is_last { Checks::Seen } else { Checks::Moved };
             }
         }
         table.footer = Footer::new(layout.delimiter, &options.table);
