@@ -5,6 +5,8 @@ import contextlib
 import hashlib
 import http.client
 import json
+import re
+import socket
 import ssl
 import subprocess
 import uuid
@@ -177,6 +179,11 @@ def client_certificates():
     with serving([member]):
         expect(member.call("Increment", {"by": 2}), count(2, 2))
         expect(member.call("Increment", {"by": 3}), count(5, 5))
+        # A client that gives up is no failure of the service.
+        with member.tls.wrap_socket(socket.create_connection(("127.0.0.1", member.port)), server_hostname="127.0.0.1") as client:
+            client.sendall(b"POST /Increment HTTP/1.1\r\nHost: a\r\nContent-Type: application/json\r\nContent-Length: 9\r\n\r\n{")
+        errors = wait_for("the error in the metrics", lambda: re.findall(r'call_errors_total.*code="(\d+)".* 1\n', member.page("/metrics")))
+        expect(errors, ["400"])
         member.tls = ssl.create_default_context(cafile=directory / "ca.pem")
         expect(member.is_up(), False)
         wait_for("the refusal in the log", lambda: "refused an HTTP client" in member.log())

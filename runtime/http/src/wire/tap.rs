@@ -107,8 +107,12 @@ impl<T: Transport> AsyncRead for Tap<'_, T> {
             ready!((self.stream).poll_read_twice(context, buffer, &mut requests.bytes))
         };
         let count = buffer.filled().len() - filled;
-        if read.is_err() {
-            requests.input = Input::Failed;
+        if let Err(error) = &read {
+            // A client that gives up often resets the connection, or does not end TLS properly.
+            requests.input = match error.kind() {
+                io::ErrorKind::ConnectionReset | io::ErrorKind::UnexpectedEof => Input::Ended,
+                _ => Input::Failed,
+            };
         } else if copied + count != requests.bytes.len() {
             return Poll::Ready(Err(transcript.mismatch().into()));
         } else if count == 0 {
