@@ -49,6 +49,9 @@ pub(crate) struct ConvertArgs {
     /// Skip malformed records with a warning, instead of stopping
     #[arg(long)]
     skip_malformed: bool,
+    /// Fail after a doubt about the input, such as a wrong checksum, and keep the old OUTPUT
+    #[arg(long)]
+    strict: bool,
     /// Read this file after INPUT; can be repeated
     #[arg(long, value_name = "FILE")]
     trace: Vec<PathBuf>,
@@ -160,7 +163,13 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
                 ..Reading::default()
             };
             pasc_job::code_check::start();
-            convert_files(whose, &reading, &args.output, args.skip_malformed)
+            convert_files(
+                whose,
+                &reading,
+                &args.output,
+                args.skip_malformed,
+                args.strict,
+            )
         }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {
             compare(whose, &args.expected, &args.got)

@@ -75,6 +75,10 @@ struct Count {
 }
 
 impl Tally {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Counts a doubt that is not worth showing.
     pub(crate) fn count(&mut self, cause: Cause) {
         self.0.entry(cause).or_default().all += 1;

@@ -81,6 +81,7 @@ fn a_job_file_can_ask_for_two_cores() {
     let on_two = run_job(true);
     let has_one_core = on_two.2.contains("`--two-cores` is not possible here");
     assert!(on_two == on_one || has_one_core, "{on_two:?}");
+    assert_eq!(run_in(&folder, "run --mode plain"), on_one);
 }
 
 #[test]

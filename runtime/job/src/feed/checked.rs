@@ -35,6 +35,10 @@ impl<'a> Records<'a> {
         self.feed().parser().map_or(Form::Jsonl, Parser::form)
     }
 
+    pub fn has_doubts(&self) -> bool {
+        !self.tally.is_empty()
+    }
+
     /// The next record; `None` at the end.
     pub fn read(&mut self) -> Result<Option<Record>, Problem> {
         Ok(self.read_both()?.map(|[first, _]| first))

@@ -21,7 +21,13 @@ pub fn convert(
     output: &Path,
     skips_malformed: bool,
 ) -> Result<Code, Failed> {
-    convert_files(whose, &Reading::of_trace(input), output, skips_malformed)
+    convert_files(
+        whose,
+        &Reading::of_trace(input),
+        output,
+        skips_malformed,
+        false,
+    )
 }
 
 /// Like [`convert`], for any files that a run can read.
@@ -31,6 +37,7 @@ pub fn convert_files(
     reading: &Reading,
     output: &Path,
     skips_malformed: bool,
+    is_strict: bool,
 ) -> Result<Code, Failed> {
     let is_foreign = reading.is_foreign();
     // The fields that a program does not declare are lost, also in an open message.
@@ -63,6 +70,10 @@ pub fn convert_files(
             "note: filled in the default for {}",
             count_grouped(remarks.defaults, "empty value")
         ));
+    }
+    if is_strict && reader.has_doubts() {
+        let text = "the input has raised a doubt, so `--strict` fails the conversion";
+        return Err(Failed::new(Code::Found, text));
     }
     code_check::check()?;
     writer.finish_and_report(output)

@@ -94,6 +94,10 @@ impl Request {
             job.args.output = None;
             job.args.print = Default::default();
         }
+        if given.protection.mode == [ModeName::Plain] {
+            // That mode has no use for the file's `repair` and `two-cores`.
+            job.args.protection = given.protection.clone();
+        }
         if changes.test.is_some() {
             job.args.protection = Default::default();
         }

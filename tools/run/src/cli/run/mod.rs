@@ -227,7 +227,12 @@ fn use_two_cores(request: &Request, parse: ParseAgain) -> Result<(), Failed> {
             "`--two-cores` cannot start a thread: {error}; raise the limits on memory and threads"
         )),
         NoSecondCore::Impossible(why) => {
-            Failed::usage(format!("`--two-cores` is not possible here: {why}"))
+            let advice = if request.args.options.protection.two_cores {
+                ""
+            } else {
+                "; allow it two, or remove `two-cores` from the job file"
+            };
+            Failed::usage(format!("`--two-cores` is not possible here: {why}{advice}"))
         }
     })?;
     let [again, _] = twice("an argument", |_| Request::new(&parse()?))?;
