@@ -3,12 +3,12 @@
 use crate::problem::Problem;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use hyper::header::{HeaderName, TRAILER};
+use hyper::header::TRAILER;
 use hyper::{HeaderMap, StatusCode};
 use sha2::{Digest, Sha256, Sha512};
 
-pub(crate) static HEADER: HeaderName = HeaderName::from_static("content-digest");
-static WANT_HEADER: HeaderName = HeaderName::from_static("want-content-digest");
+pub(crate) const HEADER: &str = "content-digest";
+const WANT_HEADER: &str = "want-content-digest";
 
 #[derive(Clone, Copy)]
 pub(crate) enum Algorithm {
@@ -37,7 +37,7 @@ impl Algorithm {
 /// The members of a header that name a known algorithm, with their values.
 fn members<'h>(
     headers: &'h HeaderMap,
-    name: &HeaderName,
+    name: &'static str,
 ) -> impl Iterator<Item = (Algorithm, &'h str)> {
     let lines = headers.get_all(name).into_iter();
     let members = lines.flat_map(|line| line.to_str().unwrap_or_default().split(','));
@@ -53,24 +53,24 @@ fn members<'h>(
 
 /// The algorithm for the response, if the client uses digests.
 pub(crate) fn wanted(headers: &HeaderMap) -> Option<Algorithm> {
-    let weighted = members(headers, &WANT_HEADER)
+    let weighted = members(headers, WANT_HEADER)
         .filter_map(|(algorithm, weight)| Some((algorithm, weight.parse::<u8>().ok()?)));
     let preferred = weighted.filter(|it| it.1 > 0).max_by_key(|it| it.1);
-    let used = || members(headers, &HEADER).next().map(|it| it.0);
+    let used = || members(headers, HEADER).next().map(|it| it.0);
     preferred.map(|it| it.0).or_else(used)
 }
 
 /// A header without a known algorithm is refused, because its sender relies on the check.
 pub(crate) fn check(headers: &HeaderMap, body: &[u8]) -> Result<(), Problem> {
-    if !headers.contains_key(&HEADER) {
+    if !headers.contains_key(HEADER) {
         return Ok(());
     }
-    if members(headers, &HEADER).next().is_none() {
+    if members(headers, HEADER).next().is_none() {
         return Err(Problem::invalid(
             "Content-Digest: expected `sha-256=:BASE64:` or `sha-512=:BASE64:`",
         ));
     }
-    for (algorithm, value) in members(headers, &HEADER) {
+    for (algorithm, value) in members(headers, HEADER) {
         let given = value.strip_prefix(':').and_then(|it| it.strip_suffix(':'));
         let given = given.map(|it| it.trim_end_matches('='));
         if given != Some(algorithm.encode(body).trim_end_matches('=')) {
@@ -95,11 +95,15 @@ pub(crate) fn check_trailers(
         .get_all(TRAILER)
         .into_iter()
         .flat_map(|it| it.to_str().unwrap_or_default().split(','));
-    match trailers.filter(|it| it.contains_key(&HEADER)) {
+    match trailers.filter(|it| it.contains_key(HEADER)) {
         Some(trailers) => check(trailers, body),
-        None if announced.any(|it| HEADER == it.trim()) && !headers.contains_key(&HEADER) => Err(
-            Problem::invalid("Trailer: it announces `Content-Digest`, but none has arrived"),
-        ),
+        None if announced.any(|it| HEADER.eq_ignore_ascii_case(it.trim()))
+            && !headers.contains_key(HEADER) =>
+        {
+            Err(Problem::invalid(
+                "Trailer: it announces `Content-Digest`, but none has arrived",
+            ))
+        }
         None => Ok(()),
     }
 }

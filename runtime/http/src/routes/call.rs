@@ -10,13 +10,14 @@ use crate::problem::Problem;
 use crate::{digest, render};
 use hyper::HeaderMap;
 use hyper::body::Incoming;
-use hyper::header::{HeaderName, HeaderValue};
+use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
 use pasc_host::guard::{Damaged, both};
 use pasc_service::calls::Outcome;
 use tokio::time::Instant;
 
-pub(super) static KEY_HEADER: HeaderName = HeaderName::from_static("idempotency-key");
+/// A `static HeaderName` would lie in writable memory, where one flip could hide the key from both sides.
+pub(super) const KEY_HEADER: &str = "idempotency-key";
 
 /// A request whose body has arrived.
 struct Post<'p> {
@@ -96,7 +97,7 @@ impl Front {
                     return stored.ok_or(problem);
                 }
             };
-            let has_key = head.headers.contains_key(&KEY_HEADER);
+            let has_key = head.headers.contains_key(KEY_HEADER);
             let received = self.gateway.call(&framed, has_key, deadline).await?;
             may_have_run |= received.was_resent;
             let answer = self.intact(received.answer())?;
@@ -163,7 +164,7 @@ fn check_headers(head: &Parts) -> Result<(), Problem> {
 
 /// The key, or nothing. The draft standard puts it in quotes, and most clients do not.
 fn idempotency_key(headers: &HeaderMap) -> Result<&[u8], Problem> {
-    let mut values = headers.get_all(&KEY_HEADER).iter();
+    let mut values = headers.get_all(KEY_HEADER).iter();
     let Some(key) = values.next().map(HeaderValue::as_bytes) else {
         return Ok(&[]);
     };

@@ -21,7 +21,7 @@ use crate::problem::{Page, Problem};
 use crate::tokens::Tokens;
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
-use hyper::header::{HeaderName, HeaderValue};
+use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::Damaged;
@@ -203,7 +203,7 @@ fn route(head: &Parts, catalog: &Catalog) -> Result<Route, Problem> {
     }
     // An earlier version may have had the route, and have stored a reply for the key.
     let may_be_repeated =
-        || head.method == Method::POST && head.headers.contains_key(&call::KEY_HEADER);
+        || head.method == Method::POST && head.headers.contains_key(call::KEY_HEADER);
     match (name, catalog.route(name)) {
         ("mailbox", Err(_)) => Err(Problem::wrong_method("GET, HEAD, DELETE")),
         ("openapi.json", Err(_)) => Err(Problem::wrong_method("GET, HEAD")),
@@ -215,8 +215,7 @@ fn route(head: &Parts, catalog: &Catalog) -> Result<Route, Problem> {
 
 /// Whether the client wants integers as strings.
 fn quotes_integers(head: &Parts) -> Result<bool, Problem> {
-    static HEADER: HeaderName = HeaderName::from_static("pasc-integers");
-    match head.headers.get(&HEADER).map(HeaderValue::as_bytes) {
+    match head.headers.get("pasc-integers").map(HeaderValue::as_bytes) {
         None | Some(b"number") => Ok(false),
         Some(b"string") => Ok(true),
         Some(_) => Err(Problem::invalid(

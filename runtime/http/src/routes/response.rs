@@ -78,7 +78,7 @@ impl Front {
             && (page.is_problem || !sites.is_preflight(head))
             && let Ok(digest) = algorithm.field(page.body.as_bytes()).try_into()
         {
-            headers.push((digest::HEADER.clone(), digest));
+            headers.push((HeaderName::from_static(digest::HEADER), digest));
         }
         headers
     }

@@ -75,7 +75,10 @@ impl Requests {
         self.length.is_some()
             && is_same_head(head, &again)
             && again_body.bytes == body
-            && again_body.trailers.as_ref() == trailers
+            && match (trailers, &again_body.trailers) {
+                (Some(first), Some(second)) => are_same_fields(first, second),
+                (first, second) => first.is_none() && second.is_none(),
+            }
     }
 
     pub(super) fn reread_body(&self) -> Option<RereadBody> {
@@ -125,7 +128,13 @@ fn is_same_head(first: &Parts, second: &Parts) -> bool {
     first.method == second.method
         && first.uri.to_string() == second.uri.to_string()
         && first.version == second.version
-        && first.headers == second.headers
+        && are_same_fields(&first.headers, &second.headers)
+}
+
+/// `==` looks up only the names of its left side. If one of those is damaged, neither map has a value for it, so they count as equal.
+fn are_same_fields(first: &HeaderMap, second: &HeaderMap) -> bool {
+    let is_in_both = |name| first.get_all(name) == second.get_all(name);
+    first.len() == second.len() && first.keys().chain(second.keys()).all(is_in_both)
 }
 
 /// The lengths of the head and the body, if `bytes` begin with `head`, and have neither chunks, a repeated header nor an absolute URL.

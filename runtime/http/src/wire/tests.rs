@@ -1,5 +1,6 @@
 //! Serves requests through a tap, and flips each bit of what hyper reads and of what it writes.
 
+use super::reread::{self, Reread};
 use super::{Expected, Tap, Transcript, Transport};
 use http_body_util::{BodyExt, Full};
 use hyper::body::{Bytes, Incoming};
@@ -271,5 +272,34 @@ fn no_flip_in_a_response_reaches_the_client() {
                 "bit {bit}: {output}"
             );
         }
+    }
+}
+
+#[test]
+#[cfg(target_os = "linux")]
+fn a_flip_in_the_name_of_a_parsed_header_is_noticed() {
+    use std::os::unix::fs::FileExt;
+    let memory = std::fs::File::options()
+        .write(true)
+        .open("/proc/self/mem")
+        .unwrap();
+    for request in [
+        USUAL,
+        "POST / HTTP/1.1\r\nIdempotency-Key: k7\r\nVia: 1\r\nVia: 2\r\n\r\n",
+    ] {
+        let Reread::Request(head) = reread::head(request.as_bytes()) else {
+            panic!("{request} is malformed");
+        };
+        let transcript = Transcript::default();
+        transcript.requests.borrow_mut().bytes = request.into();
+        assert!(transcript.check_head(&head).is_ok());
+        let name = head.headers.keys().next().unwrap().as_str();
+        memory
+            .write_all_at(b"h", name.as_ptr().addr() as u64)
+            .unwrap();
+        assert!(
+            transcript.check_head(std::hint::black_box(&head)).is_err(),
+            "{request}"
+        );
     }
 }
