@@ -24,6 +24,25 @@ fn project(name: &str, sample: &str, options: &str, fields: &[&str]) -> Desk {
 }
 
 #[test]
+fn a_decimal_comma_before_a_unit_makes_a_point_before_three_digits_unclear() {
+    for (name, cell) in [
+        ("percent", "1,73%"),
+        ("millions", "7,42M"),
+        ("euros", "1.200,5 €"),
+    ] {
+        let table = format!("Close,Change\n\"127.594\",\"{cell}\"\n\"125.428\",\"{cell}\"\n");
+        project(
+            &format!("sample_{name}"),
+            &table,
+            "--as Quote",
+            &["close: text"],
+        );
+    }
+    let table = "Close,Change\n127.594,\"1,730%\"\n125.428,1.5%\n";
+    project("sample_points", table, "--as Quote", &["close: Decimal"]);
+}
+
+#[test]
 fn the_declarations_fit_the_whole_table() {
     let table = format!(
         "Holder;private\n\nNo;Größe;Amount;Day;Count;If;X;X\n{}007;2,5;-0,29;31/01/2030;NA;FALSE;b;2\n",

@@ -47,7 +47,10 @@ impl<'s> Declarations<'s> {
         given: &'s FieldOptions,
     ) -> Declarations<'s> {
         let first = Declarations::with(messages, given, false);
-        let has_comma = |leaf: &Leaf| matches!(leaf.verdict.decimal_mark, Some("comma" | "either"));
+        let has_comma = |leaf: &Leaf| {
+            matches!(leaf.verdict.decimal_mark, Some("comma" | "either"))
+                || leaf.values.numbers.has_comma_before_unit
+        };
         if first.leaves.iter().any(has_comma) {
             Declarations::with(messages, given, true)
         } else {
@@ -255,7 +258,7 @@ impl<'s> Declarations<'s> {
     /// The program. Its handlers count the records, and reply with each, so that a run shows how every value was read.
     pub(super) fn source(&self, file: &str) -> String {
         let mut source = format!(
-            "//! Reads files like {}. Delete the fields that you do not need: a run skips them.\n\n",
+            "//! Reads files like {}. Delete the fields that you do not need, here and in pasc.toml: a run skips them.\n\n",
             cited(file)
         );
         for (ty, module) in [

@@ -10,6 +10,7 @@ const CURRENCIES: [&str; 15] = [
 ];
 /// Marks of debit and credit, in lower case. `--symbol` would drop the sign that they stand for.
 const SIDES: [&str; 7] = ["dr", "db", "cr", "d", "c", "s", "h"];
+const MAX_UNIT_CHARS: usize = 3;
 const MARK_OPTION: &str = "`--decimal-mark point` or `comma`";
 
 /// The numeric types, from the narrowest.
@@ -48,6 +49,8 @@ pub(super) struct Numbers {
     trusted: Option<Example>,
     thousands: Thousands,
     shows_mark: bool,
+    /// Whether a value such as `1,73%` or `7,42M` has a decimal comma, even if the field stays text.
+    pub(super) has_comma_before_unit: bool,
     symbol: Option<&'static str>,
 }
 
@@ -78,11 +81,13 @@ impl Numbers {
             trusted: None,
             thousands: Thousands::default(),
             shows_mark: false,
+            has_comma_before_unit: false,
             symbol: None,
         }
     }
 
     pub(super) fn add(&mut self, value: Value) {
+        self.has_comma_before_unit |= has_comma_before_unit(value.text);
         if !self.readings.is_empty() {
             self.find_symbol(value.text);
             self.try_readings(value);
@@ -259,7 +264,6 @@ impl Fits {
 
 /// What stands beside the digits of `-$5`, `12%` or `20 kg`, but not of a code such as `C85`.
 fn unit_of(text: &str) -> Option<&str> {
-    const MAX_CHARS: usize = 3;
     let is_numeric =
         |char: char| char.is_ascii_digit() || char.is_whitespace() || "+-−.,'()".contains(char);
     let unit = text.trim_matches(is_numeric);
@@ -268,8 +272,15 @@ fn unit_of(text: &str) -> Option<&str> {
         && unit.chars().all(char::is_alphabetic)
         && (text.ends_with(unit) || CURRENCIES.contains(&unit));
     let has_digits = text.contains(|char: char| char.is_ascii_digit());
-    let is_short = (1..=MAX_CHARS).contains(&unit.chars().count());
+    let is_short = (1..=MAX_UNIT_CHARS).contains(&unit.chars().count());
     (has_digits && is_short && (is_sign || is_word)).then_some(unit)
+}
+
+fn has_comma_before_unit(text: &str) -> bool {
+    let number = text.trim_end_matches(|char: char| !char.is_ascii_digit());
+    let has_unit = (1..=MAX_UNIT_CHARS).contains(&text[number.len()..].trim().chars().count());
+    let parsed = || Number::parse(number, &Spelling::default(), false);
+    has_unit && parsed().is_ok_and(|number| number.mark == Some(Mark::Comma))
 }
 
 fn resembles_number(text: &str) -> bool {
