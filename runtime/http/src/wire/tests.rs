@@ -282,7 +282,7 @@ fn a_flip_in_the_name_of_a_parsed_header_is_noticed() {
     let memory = std::fs::File::options()
         .write(true)
         .open("/proc/self/mem")
-        .unwrap();
+        .expect("this process's memory");
     for request in [
         USUAL,
         "POST / HTTP/1.1\r\nIdempotency-Key: k7\r\nVia: 1\r\nVia: 2\r\n\r\n",
@@ -293,10 +293,10 @@ fn a_flip_in_the_name_of_a_parsed_header_is_noticed() {
         let transcript = Transcript::default();
         transcript.requests.borrow_mut().bytes = request.into();
         assert!(transcript.check_head(&head).is_ok());
-        let name = head.headers.keys().next().unwrap().as_str();
+        let name = head.headers.keys().next().expect("a header").as_str();
         memory
             .write_all_at(b"h", name.as_ptr().addr() as u64)
-            .unwrap();
+            .expect("writable memory");
         assert!(
             transcript.check_head(std::hint::black_box(&head)).is_err(),
             "{request}"
