@@ -297,10 +297,13 @@ impl Gateway {
         self.waiting.borrow_mut().insert(id, sender);
         let _waiting = Waiting(self, id);
         let mut was_resent = false;
+        // A call without a key would run again, so a damaged time must not be enough to resend it.
+        let may_repeat = Guarded::new("an HTTP request", may_repeat);
+        let may_repeat = || black_box(&may_repeat).get() == Ok(&true);
         loop {
             self.unsent.borrow_mut().extend_from_slice(&framed.frame);
             self.has_unsent.notify_one();
-            let until = match may_repeat {
+            let until = match may_repeat() {
                 true => deadline.min(Instant::now() + RESEND_TIME),
                 false => deadline,
             };
@@ -312,7 +315,7 @@ impl Gateway {
                         was_resent,
                     });
                 }
-                Err(_) if until < deadline => was_resent = true,
+                Err(_) if until < deadline && may_repeat() => was_resent = true,
                 _ => return Err(Problem::unanswered()),
             }
         }
