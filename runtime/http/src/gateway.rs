@@ -57,6 +57,8 @@ pub(crate) struct Gateway {
 pub(crate) struct Framed {
     id: Guarded<u64>,
     frame: Vec<u8>,
+    /// A flipped bit can make a future forget where it was, and start again.
+    is_sent: Cell<bool>,
 }
 
 /// An answer, still in the frame whose CRC protects it.
@@ -282,7 +284,8 @@ impl Gateway {
             frame.map_err(|why| Problem::too_large(format!("body: {why}")))
         };
         let [frame, _] = self.agree(attempt)?;
-        Ok(Framed { id, frame })
+        let is_sent = Cell::new(false);
+        Ok(Framed { id, frame, is_sent })
     }
 
     /// Sends a frame, and waits for the first answer.
@@ -292,6 +295,9 @@ impl Gateway {
         may_repeat: bool,
         deadline: Instant,
     ) -> Result<Received, Problem> {
+        if framed.is_sent.replace(true) {
+            return Err(self.corrupted(Damaged("an HTTP request")));
+        }
         let id = *framed.id.unchecked();
         let (sender, mut answer) = oneshot::channel();
         self.waiting.borrow_mut().insert(id, sender);

@@ -75,6 +75,7 @@ impl Front {
 
     async fn call(&self, post: &Post<'_>, mut catalogs: Catalogs) -> Result<Pages, Problem> {
         let (head, deadline) = (post.exchange.head, post.deadline);
+        let transcript = post.exchange.client.transcript;
         let mut may_have_run = false;
         loop {
             let framed = (self.gateway).frame(|side| catalogs[side].parse(post.request(side)?));
@@ -98,6 +99,7 @@ impl Front {
                 }
             };
             let has_key = head.headers.contains_key(KEY_HEADER);
+            transcript.begin_call()?;
             let received = self.gateway.call(&framed, has_key, deadline).await?;
             may_have_run |= received.was_resent;
             let answer = self.intact(received.answer())?;
@@ -127,6 +129,7 @@ impl Front {
             } else {
                 Problem::busy
             })?;
+            transcript.allow_another_call();
         }
     }
 

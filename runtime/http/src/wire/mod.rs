@@ -39,6 +39,8 @@ pub(crate) struct Transcript {
     requests: RefCell<Requests>,
     responses: RefCell<Responses>,
     is_damaged: Cell<bool>,
+    /// Whether the current request has sent a call that may have run.
+    has_called: Cell<bool>,
 }
 
 impl Transcript {
@@ -72,8 +74,19 @@ impl Transcript {
         body.ok_or_else(|| self.mismatch())
     }
 
+    /// Call this before a request sends its call. A flipped bit can make the request's future start again, and the call would then run twice.
+    pub(crate) fn begin_call(&self) -> Result<(), Mismatch> {
+        self.require(!self.has_called.replace(true))
+    }
+
+    /// The service has said that the call did not run.
+    pub(crate) fn allow_another_call(&self) {
+        self.has_called.set(false);
+    }
+
     /// Call this last for each request.
     pub(crate) fn expect(&self, response: Expected) {
+        self.has_called.set(false);
         self.requests.borrow_mut().note_answered();
         self.responses.borrow_mut().expect(response);
     }

@@ -303,3 +303,12 @@ fn a_flip_in_the_name_of_a_parsed_header_is_noticed() {
         );
     }
 }
+
+#[test]
+fn a_request_sends_another_call_only_if_the_first_did_not_run() {
+    let transcript = Transcript::default();
+    assert!(transcript.begin_call().is_ok());
+    transcript.allow_another_call();
+    assert!(transcript.begin_call().is_ok());
+    assert!(transcript.begin_call().is_err() && transcript.is_damaged());
+}
