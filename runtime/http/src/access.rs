@@ -3,9 +3,13 @@
 use crate::problem::Problem;
 use crate::sites::Sites;
 use crate::tokens::Table;
-use hyper::header::{AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HeaderName, TRANSFER_ENCODING};
+use hyper::header::{
+    AUTHORIZATION, CONTENT_ENCODING, CONTENT_TYPE, HOST, HeaderName, ORIGIN, TRANSFER_ENCODING,
+};
+use hyper::http::request::Parts;
 use hyper::{HeaderMap, StatusCode};
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
+use std::cell::RefCell;
 use std::hash::{BuildHasher, RandomState};
 use std::sync::Arc;
 
@@ -32,10 +36,11 @@ pub(crate) fn caller_name(name: &str, service: &str) -> Result<Name, String> {
 
 /// With [`random_bits`], a name that no other request has, on any member.
 pub(crate) fn anonymous(bits: u128) -> Name {
-    let name: [u8; 33] = std::array::from_fn(|index| match index {
-        0 => b'~',
-        _ => b"0123456789abcdef"[(bits >> (4 * (index - 1))) as usize % 16],
-    });
+    let digit = |nibble: u8| nibble + if nibble < 10 { b'0' } else { b'a' - 10 };
+    let mut name = [b'~'; 33];
+    for (digits, byte) in name[1..].chunks_exact_mut(2).zip(bits.to_le_bytes()) {
+        digits.copy_from_slice(&[digit(byte % 16), digit(byte / 16)]);
+    }
     str::from_utf8(&name).unwrap_or_default().into()
 }
 
@@ -54,9 +59,31 @@ pub(crate) struct Access {
     /// A web page can point its own host name at a loopback port. Without TLS or tokens, only `Host` gives that away.
     pub(crate) checks_host: bool,
     pub(crate) sites: Sites,
+    /// The last `Host` that was allowed. Nearly all requests have the same, and parsing it is costly.
+    pub(crate) usual_host: RefCell<Vec<u8>>,
 }
 
 impl Access {
+    /// See [`Sites::check`].
+    pub(crate) fn check_site(&self, head: &Parts) -> Result<(), Problem> {
+        let mut hosts = head.headers.get_all(HOST).iter();
+        let host = hosts.next().filter(|host| {
+            !host.is_empty()
+                && hosts.next().is_none()
+                && head.uri.authority().is_none()
+                && !head.headers.contains_key(ORIGIN)
+        });
+        let mut usual = self.usual_host.borrow_mut();
+        if host.is_some_and(|host| host.as_bytes() == *usual) {
+            return Ok(());
+        }
+        self.sites.check(head, self.checks_host)?;
+        if let Some(host) = host {
+            host.as_bytes().clone_into(&mut usual);
+        }
+        Ok(())
+    }
+
     /// The caller's name; `None` if it is anonymous. `certified` is the name in its certificate.
     pub(crate) fn admit(
         &self,
@@ -118,5 +145,37 @@ pub(crate) fn check_codings(headers: &HeaderMap) -> Result<(), Problem> {
         Err(Problem::encoded())
     } else {
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_allowed_host_lets_no_other_request_through() {
+        let access = Access {
+            needs_token: false,
+            checks_host: true,
+            sites: Sites::default(),
+            usual_host: RefCell::default(),
+        };
+        let is_allowed = |target: &str, headers: &[(&str, &str)]| {
+            let mut request = hyper::Request::post(target);
+            for (name, value) in headers {
+                request = request.header(*name, *value);
+            }
+            let (head, ()) = request.body(()).expect("a request").into_parts();
+            access.check_site(&head).is_ok()
+        };
+        let (own, other) = (("host", "localhost:80"), ("host", "shop.example"));
+        for _ in 0..2 {
+            assert!(is_allowed("/", &[own]));
+            assert!(!is_allowed("/", &[own, own]));
+            assert!(!is_allowed("/", &[own, ("origin", "https://shop.example")]));
+            assert!(!is_allowed("http://shop.example/", &[own]));
+            assert!(is_allowed("http://localhost/", &[other]));
+            assert!(!is_allowed("/", &[other]));
+        }
     }
 }

@@ -10,7 +10,7 @@ use hyper::body::{Body as _, Incoming};
 use hyper::{HeaderMap, StatusCode};
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, timeout};
+use tokio::time::{Instant, timeout, timeout_at};
 
 /// The large requests together, as they have arrived. Each is in memory twice: as a body, and in its connection's transcript.
 const MAX_BUFFERED_BYTES: usize = 64 << 20;
@@ -57,7 +57,8 @@ impl Room {
         client: Client<'_>,
     ) -> Result<Body<'_>, Problem> {
         let began = Instant::now();
-        let collected = timeout(BODY_TIME, self.collect(incoming, client.transcript)).await;
+        let collected =
+            timeout_at(began + BODY_TIME, self.collect(incoming, client.transcript)).await;
         let collected = collected.unwrap_or(Err(Failure::TooSlow));
         collected.map_err(|failure| confirm(failure, client, began))
     }

@@ -1,5 +1,6 @@
 //! `Content-Digest` (RFC 9530), which protects a body all the way between the client and the checksum of a frame.
 
+use crate::headers::{first, values};
 use crate::problem::Problem;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
@@ -39,7 +40,7 @@ fn members<'h>(
     headers: &'h HeaderMap,
     name: &'static str,
 ) -> impl Iterator<Item = (Algorithm, &'h str)> {
-    let lines = headers.get_all(name).into_iter();
+    let lines = values(headers, name);
     let members = lines.flat_map(|line| line.to_str().unwrap_or_default().split(','));
     members.filter_map(|member| {
         let (name, value) = member.split(';').next()?.trim().split_once('=')?;
@@ -62,7 +63,7 @@ pub(crate) fn wanted(headers: &HeaderMap) -> Option<Algorithm> {
 
 /// A header without a known algorithm is refused, because its sender relies on the check.
 pub(crate) fn check(headers: &HeaderMap, body: &[u8]) -> Result<(), Problem> {
-    if !headers.contains_key(HEADER) {
+    if first(headers, HEADER).is_none() {
         return Ok(());
     }
     if members(headers, HEADER).next().is_none() {
@@ -95,10 +96,10 @@ pub(crate) fn check_trailers(
         .get_all(TRAILER)
         .into_iter()
         .flat_map(|it| it.to_str().unwrap_or_default().split(','));
-    match trailers.filter(|it| it.contains_key(HEADER)) {
+    match trailers.filter(|it| first(it, HEADER).is_some()) {
         Some(trailers) => check(trailers, body),
         None if announced.any(|it| HEADER.eq_ignore_ascii_case(it.trim()))
-            && !headers.contains_key(HEADER) =>
+            && first(headers, HEADER).is_none() =>
         {
             Err(Problem::invalid(
                 "Trailer: it announces `Content-Digest`, but none has arrived",

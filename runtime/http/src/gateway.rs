@@ -46,6 +46,8 @@ pub(crate) struct Gateway {
     last_id: RefCell<Guarded<u64>>,
     waiting: RefCell<HashMap<u64, oneshot::Sender<Vec<u8>>>>,
     unsent: RefCell<Vec<u8>>,
+    /// The length of `unsent` again. A damaged length would send the frames of an earlier batch once more.
+    unsent_bytes: Cell<usize>,
     has_unsent: Notify,
     /// The version in the latest answer; 0 before the first.
     announced: Cell<u64>,
@@ -104,6 +106,7 @@ impl Gateway {
             last_id: last_id.into(),
             waiting: RefCell::default(),
             unsent: RefCell::default(),
+            unsent_bytes: Cell::new(0),
             has_unsent: Notify::new(),
             announced: Cell::new(0),
             has_announced: Notify::new(),
@@ -116,13 +119,19 @@ impl Gateway {
     pub(crate) async fn send_batches(&self, send: impl Fn(&[u8])) {
         loop {
             self.has_unsent.notified().await;
-            let mut frames = self.unsent.borrow_mut();
-            if !frames.is_empty() {
-                send(&frames);
-                frames.clear();
-                frames.shrink_to(KEPT_BYTES);
-            }
+            self.send_batch(&send);
         }
+    }
+
+    fn send_batch(&self, send: impl Fn(&[u8])) {
+        let mut frames = self.unsent.borrow_mut();
+        if frames.len() != self.unsent_bytes.take() {
+            self.corrupted(Damaged("a batch of calls"));
+        } else if !frames.is_empty() {
+            send(&frames);
+        }
+        frames.clear();
+        frames.shrink_to(KEPT_BYTES);
     }
 
     /// Runs until the node has ended.
@@ -308,6 +317,7 @@ impl Gateway {
         let may_repeat = || black_box(&may_repeat).get() == Ok(&true);
         loop {
             self.unsent.borrow_mut().extend_from_slice(&framed.frame);
+            self.unsent_bytes.update(|bytes| bytes + framed.frame.len());
             self.has_unsent.notify_one();
             let until = match may_repeat() {
                 true => deadline.min(Instant::now() + RESEND_TIME),
@@ -350,6 +360,17 @@ pub(crate) fn built_in(fingerprint: u64, caller: &str, body: Vec<u8>) -> Call {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_batch_with_a_damaged_length_is_not_sent() {
+        thread_local!(static REPORTS: Cell<u32> = const { Cell::new(0) });
+        let mut settings = Settings::new(([127, 0, 0, 1], 0).into(), "shop", 1);
+        settings.on_corruption = |_| REPORTS.set(REPORTS.get() + 1);
+        let gateway = Gateway::new(settings);
+        gateway.unsent.borrow_mut().resize(128, 0);
+        gateway.send_batch(|_| panic!("it was sent"));
+        assert_eq!((REPORTS.get(), gateway.unsent.borrow().len()), (1, 0));
+    }
 
     #[test]
     fn conversions_that_differ_are_corruption() {

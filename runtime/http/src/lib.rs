@@ -13,6 +13,7 @@ mod connections;
 mod digest;
 mod failures;
 mod gateway;
+mod headers;
 mod health;
 mod metrics;
 mod openapi;
@@ -120,6 +121,7 @@ impl Server {
         let tokens = tokens.transpose()?;
         let access = Access {
             needs_token: tokens.is_some(),
+            usual_host: Default::default(),
             sites: std::mem::take(&mut settings.sites),
             checks_host: tls.is_none()
                 && settings.tokens.is_none()

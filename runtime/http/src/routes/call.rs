@@ -7,7 +7,7 @@ use crate::catalog::Request;
 use crate::gateway::{CALL_TIME, Catalogs};
 use crate::openapi::MAX_KEY_BYTES;
 use crate::problem::Problem;
-use crate::{digest, render};
+use crate::{digest, headers, render};
 use hyper::HeaderMap;
 use hyper::body::Incoming;
 use hyper::header::HeaderValue;
@@ -16,8 +16,7 @@ use pasc_host::guard::{Damaged, both};
 use pasc_service::calls::Outcome;
 use tokio::time::Instant;
 
-/// A `static HeaderName` would lie in writable memory, where one flip could hide the key from both sides.
-pub(super) const KEY_HEADER: &str = "idempotency-key";
+const KEY_HEADER: &str = "idempotency-key";
 
 /// A request whose body has arrived.
 struct Post<'p> {
@@ -98,7 +97,7 @@ impl Front {
                     return stored.ok_or(problem);
                 }
             };
-            let has_key = head.headers.contains_key(KEY_HEADER);
+            let has_key = has_key(head);
             transcript.begin_call()?;
             let received = self.gateway.call(&framed, has_key, deadline).await?;
             may_have_run |= received.was_resent;
@@ -165,9 +164,13 @@ fn check_headers(head: &Parts) -> Result<(), Problem> {
     idempotency_key(&head.headers).map(drop)
 }
 
+pub(super) fn has_key(head: &Parts) -> bool {
+    headers::first(&head.headers, KEY_HEADER).is_some()
+}
+
 /// The key, or nothing. The draft standard puts it in quotes, and most clients do not.
 fn idempotency_key(headers: &HeaderMap) -> Result<&[u8], Problem> {
-    let mut values = headers.get_all(KEY_HEADER).iter();
+    let mut values = headers::values(headers, KEY_HEADER);
     let Some(key) = values.next().map(HeaderValue::as_bytes) else {
         return Ok(&[]);
     };

@@ -16,9 +16,9 @@ use crate::failures::Failures;
 use crate::gateway::{CALL_TIME, Catalogs, Gateway};
 use crate::health::Health;
 use crate::metrics::Metrics;
-use crate::openapi;
 use crate::problem::{Page, Problem};
 use crate::tokens::Tokens;
+use crate::{headers, openapi};
 use http_body_util::Full;
 use hyper::body::{Bytes, Incoming};
 use hyper::header::HeaderValue;
@@ -97,9 +97,7 @@ impl Front {
         page.is_problem
             && page.status == StatusCode::SERVICE_UNAVAILABLE
             && !self.health.is_answered.load(Ordering::SeqCst)
-            && headers
-                .get("pasc-unready")
-                .is_some_and(|value| value == "close")
+            && headers::first(headers, "pasc-unready").is_some_and(|value| value == "close")
     }
 
     async fn handle(
@@ -151,7 +149,7 @@ impl Front {
         let tokens = self.tokens.as_ref().map(|tokens| tokens.current());
         self.gateway.agree(|side| {
             let access = &self.access[side];
-            access.sites.check(head, access.checks_host)?;
+            access.check_site(head)?;
             if access.sites.is_preflight(head) {
                 return Ok(Admission::Preflight);
             }
@@ -202,8 +200,7 @@ fn route(head: &Parts, catalog: &Catalog) -> Result<Route, Problem> {
         _ => {}
     }
     // An earlier version may have had the route, and have stored a reply for the key.
-    let may_be_repeated =
-        || head.method == Method::POST && head.headers.contains_key(call::KEY_HEADER);
+    let may_be_repeated = || head.method == Method::POST && call::has_key(head);
     match (name, catalog.route(name)) {
         ("mailbox", Err(_)) => Err(Problem::wrong_method("GET, HEAD, DELETE")),
         ("openapi.json", Err(_)) => Err(Problem::wrong_method("GET, HEAD")),
@@ -215,7 +212,7 @@ fn route(head: &Parts, catalog: &Catalog) -> Result<Route, Problem> {
 
 /// Whether the client wants integers as strings.
 fn quotes_integers(head: &Parts) -> Result<bool, Problem> {
-    match head.headers.get("pasc-integers").map(HeaderValue::as_bytes) {
+    match headers::first(&head.headers, "pasc-integers").map(HeaderValue::as_bytes) {
         None | Some(b"number") => Ok(false),
         Some(b"string") => Ok(true),
         Some(_) => Err(Problem::invalid(

@@ -68,8 +68,8 @@ impl Responses {
 
     /// hyper always offers a whole head. It is copied before it is checked, so that no flip fits in between.
     fn begin(&mut self, offered: &[u8], is_malformed: impl FnOnce() -> bool) -> Option<()> {
-        let mut windows = offered.windows(END_OF_HEAD.len());
-        let head_bytes = windows.position(|window| window == END_OF_HEAD)? + END_OF_HEAD.len();
+        let mut line_ends = memchr::memchr_iter(b'\n', offered).map(|at| at + 1);
+        let head_bytes = line_ends.find(|end| offered[..*end].ends_with(END_OF_HEAD))?;
         self.current.extend_from_slice(&offered[..head_bytes]);
         if self.current == CONTINUE {
             return Some(());
@@ -123,7 +123,7 @@ impl Expected {
         let needs_length =
             self.status != StatusCode::NO_CONTENT && !(self.is_head && self.body.is_empty());
         // The parser also accepts a line without a carriage return, which some clients do not.
-        let returns = head.iter().filter(|byte| **byte == b'\r').count();
+        let returns = memchr::memchr_iter(b'\r', head).count();
         let is_same = parsed == Ok(httparse::Status::Complete(head.len()))
             && self
                 .status

@@ -283,9 +283,12 @@ fn a_flip_in_the_name_of_a_parsed_header_is_noticed() {
         .write(true)
         .open("/proc/self/mem")
         .expect("this process's memory");
-    for request in [
-        USUAL,
-        "POST / HTTP/1.1\r\nIdempotency-Key: k7\r\nVia: 1\r\nVia: 2\r\n\r\n",
+    let repeated = "POST / HTTP/1.1\r\nIdempotency-Key: k7\r\nVia: 1\r\nVia: 2\r\n\r\n";
+    for (request, damaged) in [
+        (USUAL, b"h"),
+        (USUAL, b"I"),
+        (repeated, b"h"),
+        (repeated, b"I"),
     ] {
         let Reread::Request(head) = reread::head(request.as_bytes()) else {
             panic!("{request} is malformed");
@@ -295,7 +298,7 @@ fn a_flip_in_the_name_of_a_parsed_header_is_noticed() {
         assert!(transcript.check_head(&head).is_ok());
         let name = head.headers.keys().next().expect("a header").as_str();
         memory
-            .write_all_at(b"h", name.as_ptr().addr() as u64)
+            .write_all_at(damaged, name.as_ptr().addr() as u64)
             .expect("writable memory");
         assert!(
             transcript.check_head(std::hint::black_box(&head)).is_err(),
