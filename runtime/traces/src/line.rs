@@ -1,6 +1,7 @@
 //! The keys of one line of a trace, before they are interpreted.
 
 use crate::json;
+use crate::notation::words::are_equal;
 use crate::records::members::{Members, Raw};
 use crate::time::{self, Zone};
 use pasc_vm::Program;
@@ -71,9 +72,10 @@ impl<'t> Object<'t> {
 }
 
 /// The record of the message with this name.
-pub(crate) fn find_message(program: &Program, name: &str) -> Option<TypeId> {
+pub(crate) fn find_message(program: &Program, name: impl AsRef<[u8]>) -> Option<TypeId> {
+    let is_wanted = |known: &str| are_equal(known.as_bytes(), name.as_ref());
     let mut records = program.declared_messages();
-    records.find(|it| record_name(program, *it) == Some(name))
+    records.find(|it| record_name(program, *it).is_some_and(is_wanted))
 }
 
 pub(crate) fn record_name(program: &Program, record: TypeId) -> Option<&str> {

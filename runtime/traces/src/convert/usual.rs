@@ -2,7 +2,7 @@
 //!
 //! Any other value goes to serde, so the bytes are the same either way.
 
-use super::{Typed, plain_integer};
+use super::Typed;
 use crate::notation::body::push_bytes;
 use crate::records::tokens::Tokens;
 use pasc_vm::types::{Field, Type, TypeId};
@@ -13,11 +13,10 @@ impl Typed<'_> {
     pub(crate) fn next_value(mut self, tokens: &mut Tokens) -> Option<()> {
         let (before, start) = (*tokens, self.out.len());
         let is_read = match self.context.types.get(self.ty)? {
-            Type::Int | Type::Duration => plain_integer(tokens.digits())
+            Type::Int | Type::Duration => tokens
+                .short_integer()
                 .map(|int| self.out.extend_from_slice(&int.to_le_bytes())),
-            Type::Text => tokens
-                .plain_string()
-                .map(|text| push_bytes(text.as_bytes(), self.out)),
+            Type::Text => tokens.plain_string().map(|text| push_bytes(text, self.out)),
             Type::Record { fields, .. } => self.next_record(fields, tokens),
             Type::List { element } => self.next_list(*element, tokens),
             _ => None,
@@ -70,7 +69,7 @@ mod tests {
 
     #[test]
     fn damaged_values_are_read_as_serde_reads_them() {
-        const VALUE: &str = r#"{"id": "é 0123456789abcdef", "items": [{"count":-10,"note":null}, {"count" : 0}], "at": 5}"#;
+        const VALUE: &str = r#"{"id": "é 0123456789abcdef", "items": [{"count":-10,"note":null}, {"count" : 0}], "at": 922337203685477580}"#;
         let mut types = TypeTable::default();
         let mut intern = |ty| types.intern(ty).unwrap();
         let record = |name: &str, fields: &[(&str, TypeId)]| Type::Record {
@@ -106,7 +105,7 @@ mod tests {
             let mut expected = Vec::new();
             let outcome = Typed::new(&context, order, &mut expected).deserialize(&mut *parser);
             let is_valid = matches!(outcome, Ok(Ok(()))) && parser.end().is_ok();
-            let mut tokens = Tokens::new(&json);
+            let mut tokens = Tokens::new(json.as_bytes()).unwrap();
             let mut bytes = Vec::new();
             let is_read = Typed::new(&context, order, &mut bytes)
                 .next_value(&mut tokens)

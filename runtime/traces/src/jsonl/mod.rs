@@ -173,19 +173,18 @@ impl<'p> Codec<'p> {
         };
         let sender = envelope.sender.as_deref()?;
         let ordinal = envelope.ordinal.unwrap_or(self.next_ordinal());
-        let last_number = self.numbers.get_mut(sender.as_bytes());
+        let last_number = self.numbers.get_mut(sender);
         let header = Header {
             fingerprint: program.types.fingerprint(envelope.message?),
             incarnation: envelope.incarnation.unwrap_or(0),
             number: envelope
                 .number
                 .unwrap_or(last_number.as_ref().map_or(1, |last| last.wrapping_add(1))),
-            sender: sender.as_bytes(),
+            sender,
             destination: envelope
                 .destination
                 .as_deref()
-                .unwrap_or(self.whose.own)
-                .as_bytes(),
+                .unwrap_or(self.whose.own.as_bytes()),
         };
         let filled = record.fill(ordinal, time.micros, &header, &self.body);
         filled.ok().filter(|()| time.micros <= crate::MAX_TIME)?;

@@ -18,8 +18,8 @@ use std::marker::PhantomData;
 /// The keys of such a line.
 #[derive(Default)]
 pub(super) struct Envelope<'t> {
-    pub(super) sender: Option<Cow<'t, str>>,
-    pub(super) destination: Option<Cow<'t, str>>,
+    pub(super) sender: Option<Cow<'t, [u8]>>,
+    pub(super) destination: Option<Cow<'t, [u8]>>,
     pub(super) message: Option<TypeId>,
     /// The JSON of `at`.
     pub(super) time: Option<&'t str>,
@@ -40,31 +40,27 @@ pub(super) struct UsualLine<'a, 't> {
 impl<'t> UsualLine<'_, 't> {
     /// Fills in the envelope and the body.
     pub(super) fn read(mut self, line: &'t [u8]) -> Option<()> {
-        let text = simdutf8::basic::from_utf8(line)
-            .ok()
-            .filter(|text| text.len() <= MAX_PARTS)?;
-        let tokens = &mut Tokens::new(text);
+        let tokens = &mut Tokens::new(line).filter(|_| line.len() <= MAX_PARTS)?;
         let mut has_body = false;
         tokens.take(b'{')?;
         loop {
-            let key = tokens.plain_string()?;
-            tokens.take(b':')?;
+            let key = key(tokens)?;
             let envelope = &mut *self.envelope;
             match key {
-                "from" => set(&mut envelope.sender, string(tokens)?),
-                "to" => set(&mut envelope.destination, string(tokens)?),
-                "type" => set(
+                b"from" => set(&mut envelope.sender, string(tokens)?),
+                b"to" => set(&mut envelope.destination, string(tokens)?),
+                b"type" => set(
                     &mut envelope.message,
                     find_message(self.program, tokens.plain_string()?)?,
                 ),
-                "at" => set(&mut envelope.time, written(tokens)?),
-                "ordinal" => set(&mut envelope.ordinal, numbers::unsigned(written(tokens)?)?),
-                "incarnation" => set(
+                b"at" => set(&mut envelope.time, written(tokens)?),
+                b"ordinal" => set(&mut envelope.ordinal, numbers::unsigned(written(tokens)?)?),
+                b"incarnation" => set(
                     &mut envelope.incarnation,
                     numbers::unsigned(written(tokens)?)?,
                 ),
-                "number" => set(&mut envelope.number, numbers::unsigned(written(tokens)?)?),
-                "body" if !has_body => {
+                b"number" => set(&mut envelope.number, numbers::unsigned(written(tokens)?)?),
+                b"body" if !has_body => {
                     has_body = true;
                     self.encode_body(tokens)
                 }
@@ -101,10 +97,25 @@ fn set<T>(place: &mut Option<T>, value: T) -> Option<()> {
     place.replace(value).is_none().then_some(())
 }
 
-#[inline]
-fn string<'t>(tokens: &mut Tokens<'t>) -> Option<Cow<'t, str>> {
-    let plain = tokens.plain_string().map(Cow::Borrowed);
-    plain.or_else(|| tokens.deserialize(Key))
+/// Takes a key and its colon. Trying the usual ones is faster than searching for the end.
+#[inline(always)]
+fn key<'t>(tokens: &mut Tokens<'t>) -> Option<&'t [u8]> {
+    for usual in ["from", "type", "body"] {
+        if tokens.key(usual).is_some() {
+            return Some(usual.as_bytes());
+        }
+    }
+    tokens
+        .plain_string()
+        .filter(|_| tokens.take(b':').is_some())
+}
+
+#[inline(always)]
+fn string<'t>(tokens: &mut Tokens<'t>) -> Option<Cow<'t, [u8]>> {
+    match tokens.plain_string() {
+        Some(plain) => Some(plain.into()),
+        None => Some(tokens.deserialize(Key)?.into_owned().into_bytes().into()),
+    }
 }
 
 fn written<'t>(tokens: &mut Tokens<'t>) -> Option<&'t str> {

@@ -42,3 +42,37 @@ pub(crate) fn any_word(text: &[u8], search: impl Fn(Word) -> u64) -> bool {
     let [low, high] = halves.map(|half| u64::from(u32::from_le_bytes(half)));
     search(Word(high << 32 | low)) != 0
 }
+
+/// Like `==`, but without a call for up to 16 bytes.
+#[inline(always)]
+pub(crate) fn are_equal(first: &[u8], second: &[u8]) -> bool {
+    fn have_same_ends<const N: usize>(first: &[u8], second: &[u8]) -> bool {
+        first.first_chunk::<N>() == second.first_chunk()
+            && first.last_chunk::<N>() == second.last_chunk()
+    }
+    first.len() == second.len()
+        && match first.len() {
+            2..4 => have_same_ends::<2>(first, second),
+            4..8 => have_same_ends::<4>(first, second),
+            8..=16 => have_same_ends::<8>(first, second),
+            _ => first == second,
+        }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn texts_of_any_length_differ_in_any_byte() {
+        for length in 0..20 {
+            let text = vec![b'a'; length];
+            assert!(are_equal(&text, &text) && !are_equal(&text, &vec![b'a'; length + 1]));
+            for at in 0..length {
+                let mut other = text.clone();
+                other[at] = b'b';
+                assert!(!are_equal(&text, &other), "{other:?}");
+            }
+        }
+    }
+}

@@ -6,8 +6,10 @@
 //! A failed check is not an error in the input, which a caller might skip. It [stops the process](on_damage).
 
 pub(crate) mod calendar;
+mod digits;
 mod floats;
 
+pub(crate) use digits::append_int;
 pub(crate) use floats::is_nearest_quotient;
 
 use pasc_vm::Float;

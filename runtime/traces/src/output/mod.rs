@@ -156,7 +156,7 @@ impl Layout {
                 pen.out.extend_from_slice(middle.as_bytes());
                 pen.value(body)?;
                 pen.out.extend_from_slice(b", \"crc\": ");
-                numbers::put_int(frame.crc.into(), pen.out);
+                numbers::append_int(frame.crc.into(), pen.out);
                 pen.out.extend_from_slice(b"}\n");
             }
             Layout::Bodies(body) => {

@@ -109,7 +109,7 @@ impl Pen<'_> {
     #[inline(always)]
     pub(super) fn value(&mut self, plan: &mut Plan) -> Option<()> {
         match &plan.form {
-            Form::Int => numbers::put_int(self.input.int()?, self.out),
+            Form::Int => numbers::append_int(self.input.int()?, self.out),
             Form::Text => {
                 let text = self.input.bytes()?;
                 quote(text, self.out)?;

@@ -1,52 +1,63 @@
 //! Takes the tokens of JSON one by one, for a reader that knows what should come next.
 
 use super::block::{BLOCK_BYTES, Block};
+use crate::notation::words::{Word, any_word, are_equal};
 use serde::de::{DeserializeSeed, IgnoredAny};
 
 /// After a method has returned `None`, only white space has been taken.
 #[derive(Clone, Copy)]
 pub(crate) struct Tokens<'t> {
-    text: &'t str,
-    at: usize,
+    /// What is left of a text in UTF-8.
+    bytes: &'t [u8],
 }
 
 impl<'t> Tokens<'t> {
-    pub(crate) fn new(text: &'t str) -> Tokens<'t> {
-        Tokens { text, at: 0 }
+    /// Returns `None` if the bytes are not UTF-8.
+    #[inline]
+    pub(crate) fn new(bytes: &'t [u8]) -> Option<Tokens<'t>> {
+        // simdutf8 leaves a shorter text to the standard library, which is slower than this search.
+        let is_short_ascii = bytes.len() < 64 && !any_word(bytes, Word::beyond_ascii);
+        (is_short_ascii || simdutf8::basic::from_utf8(bytes).is_ok()).then_some(Tokens { bytes })
     }
 
     /// The bytes from the next token on.
-    #[inline]
+    #[inline(always)]
     fn rest(&mut self) -> &'t [u8] {
-        let mut rest = self.text.as_bytes().get(self.at..).unwrap_or_default();
-        while let [b' ' | b'\t' | b'\n' | b'\r', after @ ..] = rest {
-            rest = after;
-            self.at += 1;
+        if let [b' ', after @ ..] = self.bytes {
+            self.bytes = after;
         }
-        rest
+        if let [..=b' ', ..] = self.bytes {
+            self.bytes = without_white_space(self.bytes);
+        }
+        self.bytes
     }
 
     pub(crate) fn is_at_end(mut self) -> bool {
         self.rest().is_empty()
     }
 
-    #[inline]
+    #[inline(always)]
     pub(crate) fn take(&mut self, punctuation: u8) -> Option<()> {
-        (self.rest().first() == Some(&punctuation)).then(|| self.at += 1)
+        if self.bytes.first() != Some(&punctuation) && self.rest().first() != Some(&punctuation) {
+            return None;
+        }
+        self.bytes = &self.bytes[1..];
+        Some(())
     }
 
     /// Takes a key that needs no escapes, if its colon follows at once.
-    #[inline]
+    #[inline(always)]
     pub(crate) fn key(&mut self, name: &str) -> Option<()> {
-        let [b'"', key @ .., b'"', b':'] = self.rest().get(..name.len() + 3)? else {
+        let (token, after) = self.rest().split_at_checked(name.len() + 3)?;
+        let [b'"', key @ .., b'"', b':'] = token else {
             return None;
         };
-        (key == name.as_bytes()).then(|| self.at += name.len() + 3)
+        are_equal(key, name.as_bytes()).then(|| self.bytes = after)
     }
 
-    /// The content of a string without escapes.
+    /// The content of a string without escapes, in UTF-8.
     #[inline(always)]
-    pub(crate) fn plain_string(&mut self) -> Option<&'t str> {
+    pub(crate) fn plain_string(&mut self) -> Option<&'t [u8]> {
         let content = self.rest().strip_prefix(b"\"")?;
         let mut length = 0;
         loop {
@@ -57,27 +68,53 @@ impl<'t> Tokens<'t> {
             }
             length += BLOCK_BYTES;
         }
-        content.get(length).filter(|stop| **stop == b'"')?;
-        let text = self.text.get(self.at + 1..self.at + 1 + length)?;
-        self.at += length + 2;
+        let (text, [b'"', after @ ..]) = content.split_at_checked(length)? else {
+            return None;
+        };
+        self.bytes = after;
         Some(text)
     }
 
-    /// Takes a minus and digits, and whatever else a number can have. The result may be empty.
-    #[inline]
-    pub(crate) fn digits(&mut self) -> &'t str {
-        let is_part = |byte: &&u8| matches!(byte, b'0'..=b'9' | b'-' | b'+' | b'.' | b'e' | b'E');
-        let length = self.rest().iter().take_while(is_part).count();
-        self.at += length;
-        &self.text[self.at - length..self.at]
+    /// Takes an integer of up to 18 digits, except `-0`. It uses no table, so the result needs no check but the other side's.
+    #[inline(always)]
+    pub(crate) fn short_integer(&mut self) -> Option<i64> {
+        const MAX_DIGITS: usize = 18;
+        let (sign, digits) = match self.rest() {
+            [b'-', b'0', ..] => return None,
+            [b'-', digits @ ..] => (-1, digits),
+            digits => (1, digits),
+        };
+        let mut after = digits;
+        let mut size = 0_i64;
+        while let [digit @ b'0'..=b'9', others @ ..] = after {
+            size = size.wrapping_mul(10).wrapping_add(i64::from(digit - b'0'));
+            after = others;
+        }
+        let count = digits.len() - after.len();
+        if !(1..=MAX_DIGITS).contains(&count)
+            || count > 1 && digits[0] == b'0'
+            || matches!(after, [b'.' | b'e' | b'E', ..])
+        {
+            return None;
+        }
+        self.bytes = after;
+        Some(sign * size)
     }
 
     /// Leaves the next value to serde.
     #[inline(never)]
     pub(crate) fn deserialize<S: DeserializeSeed<'t>>(&mut self, seed: S) -> Option<S::Value> {
-        let mut parser = serde_json::Deserializer::from_str(self.text.get(self.at..)?);
+        let mut parser = serde_json::Deserializer::from_slice(self.bytes);
         let value = seed.deserialize(&mut parser).ok()?;
-        self.at += parser.into_iter::<IgnoredAny>().byte_offset();
+        self.bytes = &self.bytes[parser.into_iter::<IgnoredAny>().byte_offset()..];
         Some(value)
     }
+}
+
+#[cold]
+fn without_white_space(mut bytes: &[u8]) -> &[u8] {
+    while let [b' ' | b'\t' | b'\n' | b'\r', after @ ..] = bytes {
+        bytes = after;
+    }
+    bytes
 }
