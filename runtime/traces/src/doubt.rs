@@ -50,6 +50,8 @@ causes! {
     LongRow = "long-row",
     /// Two spellings that may mean different things match one name.
     AmbiguousName = "ambiguous-name",
+    /// The points of a field could mark thousands, and its table has decimal commas.
+    AmbiguousNumber = "ambiguous-number",
     /// An input has the same file or content twice.
     DuplicateFile = "duplicate-file",
     /// The state has a file's content under another name.

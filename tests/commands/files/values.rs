@@ -197,3 +197,32 @@ on Row(m) { reply Seen { day: \"{paid.get_or(m.due)}\" } }
         assert_eq!(ran.out, format!("{seen}\n{seen}\n"));
     }
 }
+
+#[test]
+fn points_beside_a_decimal_comma_are_a_doubt() {
+    let desk = Desk::echo("unclear_points", "close: float");
+    let table = |closes: [&str; 2], change: &str| {
+        let rows = closes.map(|close| format!("\"{close}\",\"{change}\"\n"));
+        format!("close,change\n{}", rows.concat())
+    };
+    for (closes, change, options, is_doubt) in [
+        (["127.594", "98"], "1,73%", "", true),
+        (["-1.250", "2.500"], "R$ -0,5", "", true),
+        (["$1.250", "$2.500"], "1,5", "--symbol $", true),
+        (["127.594", "98"], "1,73%", "--decimal-mark comma", false),
+        (["127.594", "98"], "1,73%", "--decimal-mark point", false),
+        (["127.594", "0.125"], "1,73%", "", false),
+        (["127.594", "1.5"], "1,73%", "", false),
+        (["127.594", "98"], "1,730", "", false),
+        (["127.594", "98"], "Main Street 1,5", "", false),
+    ] {
+        let ran = desk.read(table(closes, change), format!("--strict {options}").trim());
+        let found = (ran.code, ran.err.contains("ambiguous-number"));
+        assert_eq!(
+            found,
+            (is_doubt.into(), is_doubt),
+            "{closes:?} {change}: {}",
+            ran.err
+        );
+    }
+}

@@ -354,7 +354,7 @@ pub(super) fn check_fields<'n>(
     };
     let hint = did_you_mean(unknown, known.iter().map(String::as_str));
     Err(Failed::usage(format!(
-        "the program has no field `{unknown}`; in an option, the name before `=` is that of the program's field{hint}"
+        "the program has no field `{unknown}`; if you have deleted the field, delete this entry too, and otherwise write the name of the program's field before `=`{hint}"
     )))
 }
 

@@ -107,7 +107,7 @@ impl Survey {
         // After going back, the results are still those of the run that was taken back.
         survey.has_news |= !header.later_files.is_empty();
         if !survey.has_news {
-            let text = "there is nothing new to count; check that the latest export has arrived";
+            let text = "there is nothing new to count, so no file is written; check that the latest export has arrived";
             survey.doubts.push(Doubt::new(Cause::NothingNew, text));
         }
         Ok(survey)

@@ -50,6 +50,10 @@ impl Parser<'_> {
             let starts_with_sum = self.rules[0].starts_with_sum();
             self.doubts
                 .extend(records.doubts_at_end(ends_inside_line, starts_with_sum));
+            if let Some(cell) = records.decimal_comma() {
+                let doubts = self.rules.iter().map(|it| it.unclear_points(name, cell));
+                self.doubts.extend(doubts.flatten());
+            }
             if self.number == 0 && bytes > 0 {
                 self.notes.push(format!("note: {name} has no records"));
             }

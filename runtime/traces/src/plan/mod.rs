@@ -10,6 +10,7 @@ pub(crate) mod binding;
 pub(crate) mod choices;
 mod moved_dates;
 pub(crate) mod path;
+mod points;
 pub(crate) mod provenance;
 pub(crate) mod spellings;
 mod sums;
@@ -70,6 +71,7 @@ pub(crate) struct Column {
     /// How often its default took the place of an empty value.
     pub(crate) defaults: Cell<u64>,
     mark: Cell<Option<Mark>>,
+    points: Cell<points::Points>,
     order: Cell<Option<DateOrder>>,
     last_date: Last<Date>,
     last_time: Last<i64>,
@@ -234,6 +236,7 @@ impl Column {
             .update(|was| was | self.is_in_file.take());
         self.sum.take();
         self.mark.take();
+        self.points.take();
         self.order.take();
         self.last_date.0.take();
         self.last_time.0.take();
@@ -253,6 +256,9 @@ impl Column {
         if !agrees(&self.mark, number.mark) && self.spelling.decimal_mark != Some(Mark::Either) {
             return Err(Unreadable::MixedMarks);
         }
+        if number.mark == Some(Mark::Point) && self.spelling.decimal_mark.is_none() {
+            self.note_point(Number::parse(text, &self.spelling, false).is_err());
+        }
         Ok(number)
     }
 
@@ -263,10 +269,11 @@ impl Column {
         let is_clear = match self.spelling.decimal_mark {
             _ if !value.is_text => return Some(number),
             Some(mark) => number.mark.is_none_or(|shown| shown == mark),
-            None if number.may_be_thousands() => {
-                number.mark == Some(Mark::Point) && value.trusts_point
+            None if number.mark == Some(Mark::Point) => {
+                self.note_point(number.may_be_thousands() && number.has_one_group());
+                value.trusts_point || !number.may_be_thousands()
             }
-            None => true,
+            None => !number.may_be_thousands(),
         };
         (is_clear && self.spelling.symbol.is_none() && agrees(&self.mark, number.mark))
             .then_some(number)

@@ -208,6 +208,14 @@ impl Records {
         }
     }
 
+    /// A cell with a decimal comma, if this is a table with commas between its columns.
+    pub(crate) fn decimal_comma(&self) -> Option<&str> {
+        match &self.format {
+            Format::Table(table) => table.decimal_comma.as_deref(),
+            Format::Events(_) | Format::Lines(_) => None,
+        }
+    }
+
     pub(crate) fn ends_with_totals(&self) -> bool {
         matches!(&self.format, Format::Table(table) if table.totals.is_last_row_suspect())
     }

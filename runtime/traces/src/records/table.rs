@@ -15,6 +15,7 @@ use crate::bytes::window::Window;
 use crate::checksums::{self, is_closing};
 use crate::doubt::{Cause, Doubt};
 use crate::spelling::cited;
+use crate::spelling::numbers::has_decimal_comma;
 use crate::text::Encoding;
 use crate::unusable::{Problem, Unusable};
 use std::borrow::Cow;
@@ -25,6 +26,8 @@ use std::io::BufRead;
 pub(crate) const NUMBERED: &str = "column_";
 /// Looking for a header in another order takes quadratic time.
 const MAX_COMPARED_NAMES: usize = 200;
+/// The lines that are searched for a decimal comma.
+const EARLY_LINES: u64 = 200;
 
 pub(super) struct Table {
     name: String,
@@ -56,6 +59,8 @@ pub(super) struct Table {
     joined_rows: u64,
     /// Whether neither the program nor an option confirms the header.
     is_header_assumed: bool,
+    /// An early cell with a decimal comma, in a table with commas between its columns.
+    pub(super) decimal_comma: Option<String>,
 }
 
 impl Table {
@@ -121,6 +126,7 @@ impl Table {
             is_in_footer: false,
             joined_rows: 0,
             is_header_assumed,
+            decimal_comma: None,
         };
         if !options.table.has_no_header && table.next_row(input)? {
             let names = table
@@ -175,6 +181,9 @@ impl Table {
             return Err(self.wrong_width(expected));
         }
         self.check_quotes();
+        if self.line <= self.layout.skipped_lines + EARLY_LINES {
+            self.look_for_decimal_comma();
+        }
         if let Some(footer) = &mut self.footer {
             footer.note_row(&self.cells);
         }
@@ -235,6 +244,14 @@ impl Table {
             .chain(self.quotes.doubts())
             .chain(self.width.doubt(&self.name))
             .collect()
+    }
+
+    #[cold]
+    fn look_for_decimal_comma(&mut self) {
+        if self.layout.delimiter == Some(b',') && self.decimal_comma.is_none() {
+            let found = self.cells.iter().find(|cell| has_decimal_comma(cell));
+            self.decimal_comma = found.map(str::to_owned);
+        }
     }
 
     #[cold]

@@ -154,7 +154,7 @@ impl Unreadable {
     pub(crate) fn advice(self) -> Option<&'static str> {
         Some(match self {
             Unreadable::NotNumber => {
-                "`--null TEXT` reads a text as a missing value, and `--symbol TEXT` allows a currency or unit"
+                "`--null TEXT` reads a text as a missing value, and `--symbol FIELD=TEXT` gives a field its currency or unit"
             }
             Unreadable::AmbiguousNumber => {
                 "choose with `--decimal-mark point` or `--decimal-mark comma`"

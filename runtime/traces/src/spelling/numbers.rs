@@ -248,6 +248,16 @@ pub(super) fn split_digits(text: &str) -> (&str, &str) {
     text.split_at(text.bytes().take_while(u8::is_ascii_digit).count())
 }
 
+/// Whether a text is a number that certainly has a decimal comma, perhaps beside a short unit, as in `1,73%`.
+pub fn has_decimal_comma(text: &str) -> bool {
+    const MAX_OTHER_CHARS: usize = 5;
+    let number = text.trim_matches(|char: char| !char.is_ascii_digit());
+    let parsed = || Number::parse(number, &Spelling::default(), false);
+    number.contains(',')
+        && text.chars().count() - number.chars().count() <= MAX_OTHER_CHARS
+        && parsed().is_ok_and(|number| number.mark == Some(Mark::Comma))
+}
+
 /// Whether a number is negative, and its text without sign and symbol.
 fn split_sign<'t>(text: &'t str, symbol: Option<&str>) -> (bool, &'t str) {
     let without_symbol = |text: &'t str| {

@@ -81,6 +81,12 @@ impl Short {
         self.places == 3 && !self.has_groups
     }
 
+    /// Whether its whole part could be the first group of a larger number.
+    #[inline]
+    pub(crate) fn has_one_group(self) -> bool {
+        (1..1000).contains(&self.decimal()[0].unsigned_abs())
+    }
+
     /// The two fields of a `Decimal`.
     #[inline]
     pub(crate) fn decimal(self) -> [i64; 2] {

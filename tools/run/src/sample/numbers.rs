@@ -2,7 +2,7 @@
 
 use super::values::{Example, Reading, Value, Verdict, WhyText};
 use crate::cli::files::MARKS;
-use pasc_traces::spelling::numbers::{Mark, Number};
+use pasc_traces::spelling::numbers::{Mark, Number, has_decimal_comma};
 use pasc_traces::spelling::{Spelling, Unreadable};
 
 const CURRENCIES: [&str; 15] = [
@@ -87,7 +87,8 @@ impl Numbers {
     }
 
     pub(super) fn add(&mut self, value: Value) {
-        self.has_comma_before_unit |= has_comma_before_unit(value.text);
+        self.has_comma_before_unit |=
+            has_decimal_comma(value.text) && !value.text.ends_with(char::is_numeric);
         if !self.readings.is_empty() {
             self.find_symbol(value.text);
             self.try_readings(value);
@@ -274,13 +275,6 @@ fn unit_of(text: &str) -> Option<&str> {
     let has_digits = text.contains(|char: char| char.is_ascii_digit());
     let is_short = (1..=MAX_UNIT_CHARS).contains(&unit.chars().count());
     (has_digits && is_short && (is_sign || is_word)).then_some(unit)
-}
-
-fn has_comma_before_unit(text: &str) -> bool {
-    let number = text.trim_end_matches(|char: char| !char.is_ascii_digit());
-    let has_unit = (1..=MAX_UNIT_CHARS).contains(&text[number.len()..].trim().chars().count());
-    let parsed = || Number::parse(number, &Spelling::default(), false);
-    has_unit && parsed().is_ok_and(|number| number.mark == Some(Mark::Comma))
 }
 
 fn resembles_number(text: &str) -> bool {

@@ -245,7 +245,7 @@ impl Run<'_> {
     ) -> Result<Code, Failed> {
         let tests = build.tests_of(source);
         if tests.is_empty() && project::test_files(path).is_empty() {
-            say(format!("{}: no tests", source.name));
+            say(format!("{}: no `test` blocks", source.name));
         }
         let filter = self.args.filter.as_deref().unwrap_or("");
         let (tests, others): (Vec<_>, Vec<_>) = (tests.into_iter().enumerate())
