@@ -94,11 +94,13 @@ impl Batch {
         self.add(&[0]);
     }
 
-    /// Whether the last entry ends with these bytes.
+    /// Whether the last entry belongs to this process, and has the length and the CRC of this record.
     #[doc(hidden)]
     #[inline]
-    pub fn ends_with(&self, end: &[u8; 8]) -> bool {
-        self.bytes.last_chunk() == Some(end)
+    pub fn ends_with(&self, process: usize, record: &[u8]) -> bool {
+        let before = &self.bytes[..self.bytes.len().saturating_sub(record.len())];
+        before.last_chunk() == Some(&(process as u32).to_le_bytes())
+            && self.bytes.last_chunk::<8>() == record.last_chunk()
     }
 
     /// Whether nothing was added.

@@ -20,17 +20,17 @@ use crate::storage::files::Files;
 use crate::storage::notes::{self, Notes};
 use crate::storage::room::MARGIN;
 use crate::storage::volume::Volume;
-use pasc_host::batch::{Batch, Entry, is_intact};
+use pasc_host::batch::{Batch, Entry, is_intact, word};
 use pasc_host::clock::Anchor;
 use pasc_host::commit::GroupCommit;
 use pasc_host::config::Durability;
 use pasc_host::deferred::Deferred;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, both};
 use pasc_host::log::Log;
 use pasc_host::records::squash;
 use pasc_host::store::Store;
 use pasc_vm::process::Outputs;
-use pasc_vm::record::needs_sync;
+use pasc_vm::record::{epoch_after, needs_sync};
 use std::collections::BTreeSet;
 use std::hint::black_box;
 use std::io;
@@ -39,6 +39,8 @@ use std::sync::Arc;
 use std::time::Duration;
 use writer::{Order, Writer, Written};
 
+/// Where a record names the epoch that it follows on.
+const EPOCH_BEFORE: usize = 8;
 /// The node stops reading once this much waits for the disk.
 const MAX_PENDING_BYTES: usize = 64 << 20;
 /// While the disk is full, so many bytes of records that nobody waits for stay in memory.
@@ -93,6 +95,8 @@ pub struct Journal {
     /// An empty batch whose memory the next one reuses.
     spare: Batch,
     deferred: Deferred,
+    /// For each process, the epoch that its next record must follow on, if that is known.
+    epochs: Vec<Option<u64>>,
     may_defer: Vec<usize>,
     /// The processes whose records are deferred. The notes about their connections must wait with these.
     deferring: BTreeSet<usize>,
@@ -131,6 +135,7 @@ impl Journal {
             batch: Batch::default(),
             spare: Batch::default(),
             deferred: Deferred::default(),
+            epochs: Vec::new(),
             may_defer: may_defer.to_vec(),
             deferring: BTreeSet::new(),
             sets_aside: false,
@@ -154,6 +159,7 @@ impl Journal {
         durability: Durability,
         now: u64,
     ) -> Vec<u8> {
+        self.check_epoch(process, record);
         if self.may_defer.contains(&process) && self.deferred.takes(record, durability) {
             self.deferring.insert(process);
             self.deferred.push(process, Entry::Record(record));
@@ -172,16 +178,46 @@ impl Journal {
         earlier
     }
 
-    /// Checks that these records end the current batch, and that outputs will wait for them if they need a sync.
+    /// Recovery cannot get past a record that does not follow on the one before it, so such a record must never be written.
+    fn check_epoch(&mut self, process: usize, record: &[u8]) {
+        if self.epochs.len() <= process {
+            self.epochs.resize(process + 1, None);
+        }
+        let expected = replace(&mut self.epochs[process], epoch_after(record));
+        if expected.is_some() && expected != word(record, EPOCH_BEFORE) {
+            self.batch.spoil();
+            self.group.force();
+        }
+    }
+
+    /// Says that a snapshot on the disk has replaced the state of a process, so its next record may follow on any epoch.
+    pub(crate) fn note_replaced(&mut self, process: usize) {
+        self.epochs.get_mut(process).map(Option::take);
+    }
+
+    /// Checks that these records end the current batch as those of this process, and that outputs will wait for them if they must.
     #[inline]
-    pub(crate) fn confirm_appended(&self, records: &[u8]) -> Result<(), Damaged> {
-        let is_there = records
-            .last_chunk()
-            .is_none_or(|end| self.batch.ends_with(end));
-        let is_awaited = self.awaited > 0 || need_no_sync(records);
+    pub(crate) fn confirm_appended(
+        &self,
+        process: usize,
+        records: &[u8],
+        durability: Durability,
+    ) -> Result<(), Damaged> {
+        let is_there = match Outputs::new(records).last() {
+            Some(last) => {
+                self.batch.ends_with(process, last) || self.is_deferring(process, durability)
+            }
+            None => records.is_empty(),
+        };
+        let is_awaited =
+            durability != Durability::Synced || self.awaited > 0 || need_no_sync(records);
         (is_there && is_awaited)
             .then_some(())
             .ok_or(Damaged("a record on its way to the log"))
+    }
+
+    fn is_deferring(&self, process: usize, durability: Durability) -> bool {
+        durability == Durability::Early && self.deferring.contains(&process)
     }
 
     /// Moves the deferred entries into the current batch.
@@ -357,6 +393,7 @@ impl Journal {
             "a backup has been promised the files that snapshots would replace"
         );
         self.needs_snapshots = true;
+        self.epochs.clear();
     }
 
     /// Whether the batch is so large that the states may have grown by much.
@@ -475,6 +512,20 @@ impl Journal {
     pub fn lacks_room(&self) -> bool {
         self.next_repair.is_some()
             || (self.disk.as_ref()).is_some_and(|disk| disk.writer.lacks_room())
+    }
+
+    /// Like [`Journal::lacks_room`], for the decision to refuse writes, which a flipped bit must not cause.
+    pub(crate) fn confirm_lack_of_room(&self) -> Result<bool, Damaged> {
+        let is_damaged = || {
+            self.disk
+                .as_ref()
+                .is_some_and(|disk| disk.writer.is_damaged())
+        };
+        if self.next_repair.is_some() && !self.needs_snapshots && !is_damaged() {
+            return Err(Damaged("the time of the next repair"));
+        }
+        // Another thread may change the answer in between, so a difference is no damage.
+        Ok(both(|_| self.lacks_room()) == [true; 2])
     }
 
     /// Whether a commit would start a sync or release outputs.
@@ -602,8 +653,70 @@ mod tests {
             record[28] = 0;
             let mut journal = Journal::new(None, &[], &[]);
             assert!(journal.append(0, &record, Durability::Synced, 0).is_empty());
-            assert_eq!(journal.confirm_appended(&record).is_ok(), is_confirmed);
+            assert_eq!(
+                journal
+                    .confirm_appended(0, &record, Durability::Synced)
+                    .is_ok(),
+                is_confirmed
+            );
         }
+    }
+
+    fn record_after(epoch: u8) -> Vec<u8> {
+        let mut record = vec![0; 40];
+        record[..4].copy_from_slice(&pasc_vm::record::RECORD_MAGIC);
+        (record[4], record[8]) = (44, epoch);
+        record.extend(crc32fast::hash(&record).to_le_bytes());
+        record
+    }
+
+    #[test]
+    fn a_record_is_confirmed_only_under_its_own_process() {
+        for durability in [Durability::Early, Durability::Synced] {
+            let mut journal = Journal::new(None, &[], &[]);
+            let record = record_after(7);
+            assert!(journal.confirm_appended(0, &record, durability).is_err());
+            assert!(journal.append(1, &record, durability, 0).is_empty());
+            assert!(journal.confirm_appended(0, &record, durability).is_err());
+            assert!(journal.confirm_appended(1, &record, durability).is_ok());
+        }
+    }
+
+    #[test]
+    fn the_log_refuses_a_batch_after_a_lost_or_repeated_record() {
+        for (next, is_replaced, is_written) in [
+            (8, false, true),
+            (9, false, false),
+            (7, false, false),
+            (9, true, true),
+        ] {
+            let mut journal = Journal::new(None, &[], &[]);
+            assert!(
+                journal
+                    .append(0, &record_after(7), Durability::Early, 0)
+                    .is_empty()
+            );
+            if is_replaced {
+                journal.note_replaced(0);
+            }
+            assert!(
+                journal
+                    .append(0, &record_after(next), Durability::Early, 0)
+                    .is_empty()
+            );
+            let sealed = pasc_host::batch::Sealed::parse(journal.batch.seal(1));
+            assert_eq!(sealed.is_some(), is_written, "{next}");
+        }
+    }
+
+    #[test]
+    fn a_repair_without_a_cause_is_no_lack_of_room() {
+        let mut journal = Journal::new(None, &[], &[]);
+        assert_eq!(journal.confirm_lack_of_room(), Ok(false));
+        journal.next_repair = Some(0);
+        assert!(journal.confirm_lack_of_room().is_err());
+        journal.require_snapshots();
+        assert_eq!(journal.confirm_lack_of_room(), Ok(true));
     }
 
     #[test]

@@ -33,7 +33,7 @@ impl Core {
     /// Tells the other nodes how much room this one has. Sends `DiskFull` when writes must be refused, and when that ends.
     pub(super) fn announce_room(&mut self, driver: &mut impl Driver) -> Result<(), Halt> {
         let room = Room {
-            is_disk_full: self.journal.lacks_room(),
+            is_disk_full: self.journal.confirm_lack_of_room()?,
             max_words: self.memory.replica_words,
         };
         if self.membership.note_own_room(room) {

@@ -115,6 +115,7 @@ impl Core {
         }
         let epoch = copy.machine().epoch();
         dispose(&self.system, self.processes.replace(process, copy));
+        self.journal.note_replaced(process);
         if process != owner || self.processes.machine(owner).epoch() != epoch {
             return Err(Damaged("the number of a process").into());
         }

@@ -174,13 +174,13 @@ impl Core {
         Ok(())
     }
 
-    /// Checks by their effect that the records of a `synced` process have reached the journal, because its outputs rely on them.
+    /// Checks by their effect that the records of a process have reached the journal, because outputs and later records rely on them.
     #[inline]
     fn confirm_saved(&self, process: usize, records: &[u8]) -> Result<(), Damaged> {
         let (core, records) = black_box((self, records));
         match core.processes[process].durability()? {
-            Durability::Synced => core.journal.confirm_appended(records),
-            _ => Ok(()),
+            Durability::None => Ok(()),
+            durability => core.journal.confirm_appended(process, records, durability),
         }
     }
 

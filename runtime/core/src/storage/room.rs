@@ -22,10 +22,13 @@ const MIN_BYTES: u64 = 64 << 10;
 /// The reserve grows by at most this much at once, because some file systems write what they allocate.
 const STEP_BYTES: u64 = 32 << 20;
 const RETRY: Duration = Duration::from_millis(50);
+/// It has many bits, so that a flipped one cannot make the node refuse writes.
+const LACKING: u32 = u32::MAX;
 
 pub(crate) struct Room {
     files: Files,
-    is_lacking: AtomicBool,
+    /// 0 or [`LACKING`].
+    lack: AtomicU32,
     /// Whether a write waits for room, instead of failing. It does not while the node starts or stops.
     is_patient: AtomicBool,
     /// While the log is being merged, it leaves the reserve to the new snapshots.
@@ -73,7 +76,7 @@ impl Room {
     pub(super) fn new(files: &Files) -> Room {
         Room {
             files: files.clone(),
-            is_lacking: false.into(),
+            lack: 0.into(),
             is_patient: false.into(),
             is_merging: false.into(),
             changes: 0.into(),
@@ -82,7 +85,7 @@ impl Room {
 
     /// Whether the states must not grow.
     pub(crate) fn is_lacking(&self) -> bool {
-        self.is_lacking.load(SeqCst)
+        self.lack.load(SeqCst) == LACKING
     }
 
     pub(crate) fn is_patient(&self) -> bool {
@@ -206,7 +209,8 @@ impl Room {
         } else {
             length - MARGIN.min(length / 2)
         };
-        self.is_lacking.fetch_or(rest < BASE_BYTES, SeqCst);
+        self.lack
+            .fetch_or(LACKING * u32::from(rest < BASE_BYTES), SeqCst);
         length > 0 && self.shorten_reserve(rest).is_ok()
     }
 
@@ -230,8 +234,8 @@ impl Room {
             space.free = 0;
         }
         let has_base = space.reserve >= BASE_BYTES || space.available() >= BASE_BYTES + MARGIN;
-        self.is_lacking
-            .store(!has_base || space.is_short_of(state_bytes), SeqCst);
+        let is_lacking = !has_base || space.is_short_of(state_bytes);
+        self.lack.store(LACKING * u32::from(is_lacking), SeqCst);
         Ok(Some(space))
     }
 
