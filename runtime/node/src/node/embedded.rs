@@ -10,7 +10,6 @@ use pasc_host::control::HOST;
 use pasc_host::embedded::Problem;
 use pasc_host::guard::{Damaged, twice};
 use pasc_vm::frame::{self, Frame, Header};
-use pasc_vm::process::Outputs;
 
 /// How a call has ended.
 pub struct CallReceipt {
@@ -69,16 +68,7 @@ impl Node {
         core.close();
     }
 
-    pub(super) fn answer_calls(&mut self, frames: &[u8]) -> Result<(), Halt> {
-        let mut calls = Outputs::new(frames);
-        calls.try_for_each(|call| self.answer(call))?;
-        match calls.bytes() {
-            [] => Ok(()),
-            _ => Err(Damaged("a call").into()),
-        }
-    }
-
-    fn answer(&mut self, call: &[u8]) -> Result<(), Halt> {
+    pub(super) fn answer(&mut self, call: &[u8]) -> Result<(), Halt> {
         let count_handled = |core: &Core| {
             core.processes
                 .iter()

@@ -6,7 +6,9 @@ use crate::net::Route;
 use crate::{setup::PortTls, tls::ServerTls};
 use mio::Waker;
 use pasc_core::error::Halt;
+use pasc_host::guard::Damaged;
 use pasc_vm::process::Outputs;
+use std::hint::black_box;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// Frames beyond this many bytes are dropped while the node takes no inputs.
@@ -17,17 +19,52 @@ const MAX_RESERVED_BYTES: usize = 64 << 10;
 /// Passes frames to the processes of a node, from any thread.
 #[derive(Clone)]
 pub struct Inlet {
-    frames: Arc<Mutex<Vec<u8>>>,
+    batch: Arc<Mutex<Batch>>,
     waker: Arc<Waker>,
+}
+
+/// The frames that wait for the node.
+#[derive(Default)]
+struct Batch {
+    frames: Vec<u8>,
+    /// The sum of their CRCs. A frame's own CRC cannot show that it is delivered twice, and a call without a key would then run twice.
+    sum: u64,
+}
+
+impl Batch {
+    fn push(&mut self, frames: &[u8]) {
+        self.frames.extend_from_slice(frames);
+        self.sum += Outputs::new(frames).map(crc_of).sum::<u64>();
+    }
+
+    /// After an error, nothing that `deliver` has done may be saved or sent.
+    fn deliver(&self, mut deliver: impl FnMut(&[u8]) -> Result<(), Halt>) -> Result<(), Halt> {
+        let mut frames = Outputs::new(&self.frames);
+        let mut sum = 0;
+        for frame in &mut frames {
+            deliver(frame)?;
+            sum += crc_of(black_box(frame));
+        }
+        match sum == self.sum && frames.bytes().is_empty() {
+            true => Ok(()),
+            false => Err(Damaged("a batch of calls").into()),
+        }
+    }
+}
+
+fn crc_of(frame: &[u8]) -> u64 {
+    frame
+        .last_chunk()
+        .map_or(0, |crc| u32::from_le_bytes(*crc).into())
 }
 
 impl Inlet {
     /// Queues whole frames. Like any message, they may get lost.
     pub fn send(&self, frames: &[u8]) {
         let mut waiting = self.waiting();
-        let was_empty = waiting.is_empty();
-        if waiting.len() < MAX_WAITING_BYTES {
-            waiting.extend_from_slice(frames);
+        let was_empty = waiting.frames.is_empty();
+        if waiting.frames.len() < MAX_WAITING_BYTES {
+            waiting.push(frames);
         }
         drop(waiting);
         if was_empty {
@@ -36,8 +73,8 @@ impl Inlet {
         }
     }
 
-    fn waiting(&self) -> MutexGuard<'_, Vec<u8>> {
-        self.frames.lock().unwrap_or_else(PoisonError::into_inner)
+    fn waiting(&self) -> MutexGuard<'_, Batch> {
+        self.batch.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -62,7 +99,7 @@ pub(super) struct Front {
 
 impl Front {
     pub(super) fn has_inputs(&self) -> bool {
-        !self.inlet.waiting().is_empty()
+        !self.inlet.waiting().frames.is_empty()
     }
 
     pub(super) fn push(&mut self, frame: &[u8]) {
@@ -86,7 +123,7 @@ impl Node {
         deliver: impl FnMut(Vec<u8>) + Send + 'static,
     ) -> Inlet {
         let inlet = Inlet {
-            frames: Arc::default(),
+            batch: Arc::default(),
             waker: self.sockets.network.poller.waker(),
         };
         self.sockets
@@ -125,15 +162,39 @@ impl Node {
         let Some(front) = &self.sockets.front else {
             return Ok(());
         };
-        let frames = std::mem::take(&mut *front.inlet.waiting());
-        if self.core.is_embedded {
-            return self.answer_calls(&frames);
-        }
-        for frame in Outputs::new(&frames) {
+        let batch = std::mem::take(&mut *front.inlet.waiting());
+        batch.deliver(|frame| {
+            if self.core.is_embedded {
+                return self.answer(frame);
+            }
             if let Some(Route::Process(process)) = self.core.route(&mut self.sockets, frame) {
                 self.core.deliver(&mut self.sockets, process, frame)?;
             }
-        }
-        Ok(())
+            Ok(())
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_core::header::build_frame;
+
+    #[test]
+    fn each_frame_is_delivered_exactly_once() {
+        let [first, second] = [1, 2].map(|body| build_frame(7, "http", "gateway", &[body]));
+        let (first, second) = (&first[..], &second[..]);
+        let is_accepted = |frames: &[&[u8]]| {
+            let mut batch = Batch::default();
+            batch.push(first);
+            batch.push(second);
+            batch.frames = frames.concat();
+            batch.deliver(|_| Ok(())).is_ok()
+        };
+        assert!(is_accepted(&[first, second]));
+        assert!(!is_accepted(&[first, first, second]));
+        assert!(!is_accepted(&[first, first]));
+        assert!(!is_accepted(&[first]));
+        assert!(!is_accepted(&[first, second, &[0]]));
     }
 }
