@@ -35,6 +35,36 @@ pub(crate) struct Body<'r> {
     pass: Option<SemaphorePermit<'r>>,
 }
 
+/// The body of a request, which is read when it is first needed.
+pub(crate) struct Upload<'r> {
+    unread: Option<Incoming>,
+    body: Option<Body<'r>>,
+}
+
+impl<'r> Upload<'r> {
+    pub(crate) fn new(incoming: Incoming) -> Upload<'r> {
+        Upload {
+            unread: Some(incoming),
+            body: None,
+        }
+    }
+
+    pub(crate) async fn read(
+        &mut self,
+        room: &'r Room,
+        client: Client<'_>,
+    ) -> Result<&Body<'r>, Problem> {
+        if let Some(incoming) = self.unread.take() {
+            self.body = Some(room.read(incoming, client).await?);
+        }
+        self.body.as_ref().ok_or_else(Problem::busy)
+    }
+
+    pub(crate) fn has_failed(&self) -> bool {
+        self.unread.is_none() && self.body.is_none()
+    }
+}
+
 /// Why a body was not read.
 enum Failure {
     TooLarge,
@@ -51,11 +81,7 @@ impl Room {
         }
     }
 
-    pub(crate) async fn read(
-        &self,
-        incoming: Incoming,
-        client: Client<'_>,
-    ) -> Result<Body<'_>, Problem> {
+    async fn read(&self, incoming: Incoming, client: Client<'_>) -> Result<Body<'_>, Problem> {
         let began = Instant::now();
         let collected =
             timeout_at(began + BODY_TIME, self.collect(incoming, client.transcript)).await;

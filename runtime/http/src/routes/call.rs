@@ -2,14 +2,13 @@
 
 use super::{Exchange, Front, Pages, route_name};
 use crate::access::{self, Name};
-use crate::body::Body;
+use crate::body::{Body, Upload};
 use crate::catalog::Request;
 use crate::gateway::{CALL_TIME, Catalogs};
 use crate::openapi::MAX_KEY_BYTES;
 use crate::problem::Problem;
 use crate::{digest, headers, render};
 use hyper::HeaderMap;
-use hyper::body::Incoming;
 use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
 use pasc_host::guard::{Damaged, both};
@@ -21,7 +20,7 @@ const KEY_HEADER: &str = "idempotency-key";
 /// A request whose body has arrived.
 struct Post<'p> {
     exchange: &'p Exchange<'p>,
-    body: Body<'p>,
+    body: &'p Body<'p>,
     /// One for each side.
     senders: [Name; 2],
     deadline: Instant,
@@ -53,14 +52,14 @@ impl Post<'_> {
 }
 
 impl Front {
-    pub(super) async fn post(
-        &self,
+    pub(super) async fn post<'f>(
+        &'f self,
         exchange: &Exchange<'_>,
-        body: Incoming,
+        upload: &mut Upload<'f>,
         catalogs: Catalogs,
     ) -> Result<Pages, Problem> {
         self.gateway.agree(|_| check_headers(exchange.head))?;
-        let body = self.room.read(body, exchange.client).await?;
+        let body = upload.read(&self.room, exchange.client).await?;
         let bits = access::random_bits();
         let sender = |side: usize| exchange.callers[side].clone();
         let post = Post {

@@ -9,7 +9,7 @@ mod mailbox;
 mod response;
 
 use crate::access::{Access, Certified, Name, unauthorized};
-use crate::body::Room;
+use crate::body::{Room, Upload};
 use crate::catalog::Catalog;
 use crate::client::Client;
 use crate::failures::Failures;
@@ -25,6 +25,7 @@ use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::Damaged;
+use std::hint::black_box;
 use std::io;
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -78,7 +79,30 @@ impl Front {
     ) -> io::Result<Response<Full<Bytes>>> {
         client.transcript.begin_request()?;
         let (head, body) = request.into_parts();
-        let pages = match self.handle(&head, body, &certified, client).await {
+        let mut upload = Upload::new(body);
+        let mut call_began = None;
+        let mut handled = self
+            .handle(&head, &mut upload, &certified, client, &mut call_began)
+            .await;
+        // Both sides reach the request through the same pointers, and a damaged one makes them agree on a refusal. So that has to
+        // happen twice. A body that could not be read has already had its second opinion.
+        if handled
+            .as_ref()
+            .is_err_and(|it| it.status() != StatusCode::SERVICE_UNAVAILABLE)
+            && !upload.has_failed()
+        {
+            let (head, certified) = black_box((&head, &certified));
+            handled =
+                Box::pin(self.handle(head, &mut upload, certified, client, &mut call_began)).await;
+        }
+        if let Some(began) = call_began {
+            let error = match &handled {
+                Ok([page, _]) => page.is_problem.then_some(page.status),
+                Err(problem) => Some(problem.status()),
+            };
+            (self.metrics).count_call(route_name(&head), error, began.elapsed());
+        }
+        let pages = match handled {
             Ok(pages) => pages,
             Err(problem) => {
                 let pages = self.gateway.agree(|_| self.intact(problem.page()));
@@ -100,12 +124,14 @@ impl Front {
             && headers::first(headers, "pasc-unready").is_some_and(|value| value == "close")
     }
 
-    async fn handle(
-        &self,
+    /// Sets `call_began` if the request is a call of one of the program's routes.
+    async fn handle<'f>(
+        &'f self,
         head: &Parts,
-        body: Incoming,
+        upload: &mut Upload<'f>,
         certified: &Certified,
         client: Client<'_>,
+        call_began: &mut Option<Instant>,
     ) -> Result<Pages, Problem> {
         let callers = match self.admit(head, certified)? {
             [Admission::Caller(first), Admission::Caller(second)] => [first, second],
@@ -128,17 +154,10 @@ impl Front {
             [Route::ReadMailbox, Route::ReadMailbox] => Box::pin(self.read_mailbox(exchange)).await,
             [Route::Acknowledge, Route::Acknowledge] => Box::pin(self.acknowledge(exchange)).await,
             [Route::Call, Route::Call] => {
-                let began = Instant::now();
-                let is_known = catalogs[0].route(route_name(head)).is_ok();
-                let posted = self.post(exchange, body, catalogs).await;
-                if is_known {
-                    let error = match &posted {
-                        Ok([page, _]) => page.is_problem.then_some(page.status),
-                        Err(problem) => Some(problem.status()),
-                    };
-                    (self.metrics).count_call(route_name(head), error, began.elapsed());
+                if catalogs[0].route(route_name(head)).is_ok() {
+                    call_began.get_or_insert_with(Instant::now);
                 }
-                posted
+                self.post(exchange, upload, catalogs).await
             }
             _ => self.intact(Err(Damaged("an HTTP request"))),
         }
