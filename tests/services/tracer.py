@@ -15,6 +15,7 @@ LIBC = ctypes.CDLL(None, use_errno=True)
 LIBC.ptrace.restype, LIBC.ptrace.argtypes = ctypes.c_long, [ctypes.c_long, ctypes.c_long, ctypes.c_ulong, ctypes.c_ulong]
 PEEK_DATA, PEEK_USER, POKE_USER, CONTINUE, STEP, DETACH, SEIZE, INTERRUPT = 2, 3, 6, 7, 9, 17, 0x4206, 0x4207
 ALL_THREADS = 0x40000000
+ONLY_OWN_TRACEES = 0x20000000
 # In the order of the kernel's `struct user`.
 REGISTERS = ["r15", "r14", "r13", "r12", "rbp", "rbx", "r11", "r10", "r9", "r8", "rax", "rcx", "rdx", "rsi", "rdi"]
 RIP, RSP, BREAKPOINT, DEBUG_CONTROL = 128, 152, 848, 904
@@ -111,7 +112,8 @@ class Flip(threading.Thread):
     def resume(self, how, pending_signal=0):
         """Returns the signal with which the thread stops again."""
         ptrace(how, self.tracee, 0, pending_signal)
-        _, status = os.waitpid(self.tracee, ALL_THREADS)
+        # If the node restarts, its threads trade ids, and waiting for one id would never end.
+        _, status = os.waitpid(-1, ALL_THREADS | ONLY_OWN_TRACEES)
         if not os.WIFSTOPPED(status):
             raise ProcessLookupError
         return os.WSTOPSIG(status)
@@ -155,10 +157,24 @@ class Flip(threading.Thread):
         return word
 
 
-def function_at(layout, address):
-    """`layout` is a result of `mappings`."""
+def locate(layout, address):
+    """The file and the offset in it. `layout` is a result of `mappings`."""
     path = next((path for span, _, path in layout if address in span), "?")
-    offset = address - min((span.start for span, _, other in layout if other == path), default=0)
-    found = subprocess.run(["addr2line", "--functions", "--demangle", f"--exe={path}", hex(offset)], capture_output=True, text=True)
-    name = found.stdout.partition("\n")[0]
-    return f"{name} ({Path(path).name}+{offset:#x})"
+    return path, address - min((span.start for span, _, other in layout if other == path), default=0)
+
+
+def function_names(layout, addresses):
+    """By address."""
+    places = {address: locate(layout, address) for address in addresses}
+    names = dict.fromkeys(addresses, "")
+    for file in {path for path, _ in places.values()}:
+        offsets = {address: hex(offset) for address, (path, offset) in places.items() if path == file}
+        command = ["addr2line", "--functions", "--demangle", f"--exe={file}", *offsets.values()]
+        found = subprocess.run(command, capture_output=True, text=True)
+        names.update(zip(offsets, found.stdout.splitlines()[::2], strict=False))
+    return names
+
+
+def function_at(layout, address):
+    path, offset = locate(layout, address)
+    return f"{function_names(layout, [address])[address]} ({Path(path).name}+{offset:#x})"

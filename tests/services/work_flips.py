@@ -13,11 +13,12 @@ import contextlib
 import http.client
 import json
 import random
+import re
 import tempfile
 from typing import NamedTuple
 
 from harness import PASC, Server, argument_parser, free_ports, heading, isolate, row, verdict, wait_for
-from tracer import TARGETS, Flip, Moment, confine, function_at, mappings, sample, threads
+from tracer import TARGETS, Flip, Moment, confine, function_at, function_names, mappings, sample, threads
 
 PROGRAM = """
 message Put   { value: text, amount: int }
@@ -182,7 +183,11 @@ class Trials:
 
     def restart(self):
         self.node.kill()
-        self.node.start().wait()
+        self.node.start()
+        wait_for("the node's start", lambda: self.node.process.poll() is not None or self.node.is_up())
+        if self.node.process.returncode is not None:
+            last_line = (self.node.directory / "log").read_text(errors="replace").splitlines()[-1]
+            raise WrongError("wrong stored value", f"the node refuses to start: {last_line}")
         self.pid, self.flips = self.node.pid, 0
         for client in self.clients:
             client.check_stored()
@@ -235,6 +240,7 @@ def main():
     parser.add_argument("--mode", choices=["hardened", "plain"], default="hardened")
     parser.add_argument("--jobs", type=int, default=4, help="how many nodes are tested at once")
     parser.add_argument("--thread", help="hit only the samples of this thread, such as `http`")
+    parser.add_argument("--function", help="hit only the samples in functions whose name matches this regular expression")
     options = parser.parse_args()
     isolate(needs_namespaces=True)
     confine(tempfile.gettempdir())
@@ -242,6 +248,9 @@ def main():
     trials = Trials(first_port, options.mode)
     moments = sample(trials.pid, lambda: [trials.call_all() for _ in range(SAMPLED_ROUNDS)])
     moments = [moment for moment in moments if options.thread in (None, moment.thread)]
+    if options.function:
+        names = function_names(list(mappings(trials.pid)), {moment.address for moment in moments})
+        moments = [moment for moment in moments if re.search(options.function, names[moment.address])]
     trials.node.remove()
     print(f"{len(moments)} samples at {len(set(moments))} instructions\n", flush=True)
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
