@@ -29,8 +29,8 @@ const PROBE_TIME: Duration = Duration::from_secs(5);
 /// How much memory an emptied batch keeps.
 const KEPT_BYTES: usize = 64 << 10;
 
-/// Two copies, so that a flipped bit in a name or a type cannot affect both conversions.
-pub(crate) type Catalogs = Rc<[Catalog; 2]>;
+/// Two copies, each behind its own pointer, so that a flipped bit in a name, a type or a pointer cannot affect both conversions.
+pub(crate) type Catalogs = [Rc<Catalog>; 2];
 
 #[derive(Clone, PartialEq)]
 struct Names {
@@ -224,7 +224,7 @@ impl Gateway {
                 .filter(|it| it.outcome == Outcome::Replied)?;
             Catalog::read(answer.body, self.names[copy].expose.as_deref())
         };
-        Some(Rc::new([read(0)?, read(1)?]))
+        Some([read(0)?, read(1)?].map(Rc::new))
     }
 
     /// Waits until the program is known, in a version that `fits`.

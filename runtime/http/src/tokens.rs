@@ -28,8 +28,8 @@ impl Table {
 pub(crate) struct Tokens {
     path: PathBuf,
     service: String,
-    /// One for each side of a request.
-    tables: Mutex<Arc<[Table; 2]>>,
+    /// One for each side of a request. They share no pointer.
+    tables: Mutex<[Arc<Table>; 2]>,
 }
 
 impl Tokens {
@@ -55,7 +55,7 @@ impl Tokens {
         Ok((tokens, text))
     }
 
-    pub(crate) fn current(&self) -> Arc<[Table; 2]> {
+    pub(crate) fn current(&self) -> [Arc<Table>; 2] {
         let tables = self.tables.lock().unwrap_or_else(PoisonError::into_inner);
         tables.clone()
     }
@@ -75,7 +75,7 @@ impl Tokens {
         if tables[0].0.is_empty() {
             log::warn!("{} has no tokens", self.path.display());
         }
-        *self.tables.lock().unwrap_or_else(PoisonError::into_inner) = Arc::new(tables);
+        *self.tables.lock().unwrap_or_else(PoisonError::into_inner) = tables.map(Arc::new);
         Ok(())
     }
 

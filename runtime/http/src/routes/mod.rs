@@ -176,7 +176,7 @@ impl Front {
             let certified = certified[side].clone();
             let certified = certified
                 .map_err(|why| unauthorized(&format!("the client's certificate: {why}")))?;
-            let tokens = tokens.as_ref().map(|tables| &tables[side]);
+            let tokens = tokens.as_ref().map(|tables| &*tables[side]);
             let caller = access.admit(&head.headers, certified, tokens)?;
             Ok(Admission::Caller(caller))
         })
