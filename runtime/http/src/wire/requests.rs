@@ -4,7 +4,7 @@
 //! decides. So no request counts as damaged merely because two parsers read it differently.
 
 use super::reread::{self, BodyEnd, Reread, RereadBody};
-use hyper::header::{CONTENT_LENGTH, HeaderName, TRANSFER_ENCODING};
+use hyper::header::{CONTENT_LENGTH, TRANSFER_ENCODING};
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Version};
 use std::mem::MaybeUninit;
@@ -162,26 +162,15 @@ fn match_usual_head(bytes: &[u8], head: &Parts) -> Option<(usize, usize)> {
         return None;
     }
     let mut body_bytes = 0;
-    // The map keeps the order in which its names were added.
-    let mut names = head.headers.keys();
     for header in request.headers.iter() {
-        let name = names
-            .next()
-            .filter(|it| is_lower_case_of(it, header.name))?;
-        // Looking the name up checks the map's index too.
-        if head.headers.get(name)? != header.value || name == TRANSFER_ENCODING {
+        // Looking up the written name also checks the map's index, and that hyper has recognised a standard name.
+        let value = head.headers.get(header.name)?;
+        if value != header.value || header.name.eq_ignore_ascii_case(TRANSFER_ENCODING.as_str()) {
             return None;
         }
-        if name == CONTENT_LENGTH {
+        if header.name.eq_ignore_ascii_case(CONTENT_LENGTH.as_str()) {
             body_bytes = str::from_utf8(header.value).ok()?.parse().ok()?;
         }
     }
     Some((head_bytes, body_bytes))
-}
-
-/// Ignoring the case on both sides would accept a flipped bit that hides the header from the routes.
-fn is_lower_case_of(name: &HeaderName, written: &str) -> bool {
-    let mut pairs = name.as_str().bytes().zip(written.bytes());
-    name.as_str().len() == written.len()
-        && pairs.all(|(byte, written)| byte == written.to_ascii_lowercase())
 }
