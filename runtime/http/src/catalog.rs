@@ -8,7 +8,7 @@ use pasc_traces::{brief, json};
 use pasc_vm::Program;
 use pasc_vm::program::MessageId;
 use pasc_vm::program::marks::Marks;
-use pasc_vm::types::TypeId;
+use pasc_vm::types::{Type, TypeId};
 use pasc_vm::versions::converter;
 use serde_json::Value as Json;
 use sha2::{Digest, Sha256};
@@ -195,8 +195,11 @@ impl Catalog {
         out: &mut String,
     ) -> Option<()> {
         let (program, record) = self.find(fingerprint)?;
+        let Type::Record { name, .. } = program.types.get(record)? else {
+            return None;
+        };
         out.push_str("{\"type\": ");
-        json::quote(&program.types.name(record), out);
+        json::quote(name, out);
         out.push_str(", \"body\": ");
         json::write_body(
             json::Style::quoting(quotes_integers),

@@ -115,7 +115,11 @@ impl Front {
                 Outcome::Busy => None,
                 // Another attempt is on its way, and may find room in the mailbox.
                 Outcome::Full if may_have_run && !answer.body.is_empty() => None,
-                _ => return self.render(head, &received, &answer, render::reply).await,
+                _ => {
+                    return self
+                        .render(post.exchange, &received, &answer, render::reply)
+                        .await;
+                }
             };
             // What follows is right only if this attempt did not run, so the answer is read again.
             let outcome = self.intact(received.answer())?.outcome;
@@ -150,7 +154,7 @@ impl Front {
         match answer.outcome {
             Outcome::Outdated | Outcome::Full | Outcome::KeyReused => Ok(None),
             _ => self
-                .render(post.exchange.head, &received, &answer, render::reply)
+                .render(post.exchange, &received, &answer, render::reply)
                 .await
                 .map(Some),
         }

@@ -40,7 +40,7 @@ impl Front {
                     Ok([after, _]) => render::mailbox(catalog, answer, after, quotes_integers),
                     Err(problem) => problem.into(),
                 };
-                return self.render(head, &received, &answer, page).await;
+                return self.render(exchange, &received, &answer, page).await;
             }
         }
     }

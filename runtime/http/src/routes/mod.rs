@@ -24,7 +24,8 @@ use hyper::body::{Bytes, Incoming};
 use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, both};
+use response::Wishes;
 use std::hint::black_box;
 use std::io;
 use std::sync::Arc;
@@ -48,6 +49,7 @@ pub(crate) struct Front {
 struct Exchange<'e> {
     head: &'e Parts,
     client: Client<'e>,
+    wishes: &'e [Wishes; 2],
     /// One for each side; `None` if the caller is anonymous.
     callers: [Option<Name>; 2],
 }
@@ -79,10 +81,18 @@ impl Front {
     ) -> io::Result<Response<Full<Bytes>>> {
         client.transcript.begin_request()?;
         let (head, body) = request.into_parts();
+        let wishes = &both(|side| self.wishes(side, &head));
         let mut upload = Upload::new(body);
         let mut call_began = None;
         let mut handled = self
-            .handle(&head, &mut upload, &certified, client, &mut call_began)
+            .handle(
+                &head,
+                wishes,
+                &mut upload,
+                &certified,
+                client,
+                &mut call_began,
+            )
             .await;
         // Both sides reach the request through the same pointers, and a damaged one makes them agree on a refusal. So that has to
         // happen twice. A body that could not be read has already had its second opinion.
@@ -92,8 +102,15 @@ impl Front {
             && !upload.has_failed()
         {
             let (head, certified) = black_box((&head, &certified));
-            handled =
-                Box::pin(self.handle(head, &mut upload, certified, client, &mut call_began)).await;
+            handled = Box::pin(self.handle(
+                head,
+                wishes,
+                &mut upload,
+                certified,
+                client,
+                &mut call_began,
+            ))
+            .await;
         }
         if let Some(began) = call_began {
             let error = match &handled {
@@ -113,7 +130,7 @@ impl Front {
         if self.must_hang_up(&head.headers, &pages[0]) {
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
-        Ok(self.response(head, pages, client.transcript)?)
+        Ok(self.response(head, pages, wishes, client.transcript)?)
     }
 
     /// nginx holds a 503 against a member only if it may resend the request, so never for a POST. It does count a closed connection.
@@ -128,6 +145,7 @@ impl Front {
     async fn handle<'f>(
         &'f self,
         head: &Parts,
+        wishes: &[Wishes; 2],
         upload: &mut Upload<'f>,
         certified: &Certified,
         client: Client<'_>,
@@ -144,12 +162,13 @@ impl Front {
         let exchange = &Exchange {
             head,
             client,
+            wishes,
             callers,
         };
         let catalogs = self.catalogs_for(route_name(head)).await?;
         match self.gateway.agree(|side| route(head, &catalogs[side]))? {
             [Route::Describe, Route::Describe] => {
-                (self.gateway).agree(|side| self.describe(side, head, &catalogs[side]))
+                (self.gateway).agree(|side| Ok(self.describe(side, &wishes[side], &catalogs[side])))
             }
             [Route::ReadMailbox, Route::ReadMailbox] => Box::pin(self.read_mailbox(exchange)).await,
             [Route::Acknowledge, Route::Acknowledge] => Box::pin(self.acknowledge(exchange)).await,
@@ -197,10 +216,10 @@ impl Front {
         checked.map_err(|damaged| self.gateway.corrupted(damaged))
     }
 
-    fn describe(&self, side: usize, head: &Parts, catalog: &Catalog) -> Result<Page, Problem> {
+    fn describe(&self, side: usize, wishes: &Wishes, catalog: &Catalog) -> Page {
         let needs_token = self.access[side].needs_token;
-        let document = openapi::document(catalog, needs_token, quotes_integers(head)?);
-        Ok(Page::new(StatusCode::OK, format!("{document:#}\n")))
+        let document = openapi::document(catalog, needs_token, wishes.quotes_integers);
+        Page::new(StatusCode::OK, format!("{document:#}\n"))
     }
 }
 

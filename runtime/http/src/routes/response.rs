@@ -1,8 +1,8 @@
 //! Makes each response twice: hyper gets the first, and the connection's transcript the second.
 
-use super::{Front, Pages, quotes_integers};
+use super::{Exchange, Front, Pages, quotes_integers};
 use crate::catalog::Catalog;
-use crate::digest;
+use crate::digest::{self, Algorithm};
 use crate::gateway::{CALL_TIME, Received};
 use crate::problem::{Page, Problem};
 use crate::wire::{Expected, Mismatch, Transcript};
@@ -14,11 +14,35 @@ use hyper::{Method, Response, StatusCode};
 use pasc_host::guard::both;
 use pasc_service::calls::{Answer, Outcome};
 
+/// All that a response takes from the head of its request. Each side reads it before the head is checked, so one check is enough.
+pub(super) struct Wishes {
+    pub(super) quotes_integers: bool,
+    digest: Option<Algorithm>,
+    /// The headers for a browser.
+    grants: Vec<(HeaderName, HeaderValue)>,
+    is_preflight: bool,
+    is_post: bool,
+    is_head: bool,
+}
+
 impl Front {
+    pub(super) fn wishes(&self, side: usize, head: &Parts) -> Wishes {
+        let sites = &self.access[side].sites;
+        Wishes {
+            // A request with a wrong value is not admitted.
+            quotes_integers: quotes_integers(head).unwrap_or(false),
+            digest: digest::wanted(&head.headers),
+            grants: sites.grants(head),
+            is_preflight: sites.is_preflight(head),
+            is_post: head.method == Method::POST,
+            is_head: head.method == Method::HEAD,
+        }
+    }
+
     /// Renders an answer with the types of the version that gave it.
     pub(super) async fn render(
         &self,
-        head: &Parts,
+        exchange: &Exchange<'_>,
         received: &Received,
         answer: &Answer<'_>,
         page: impl Fn(&Catalog, &Answer, bool) -> Page,
@@ -29,7 +53,11 @@ impl Front {
         let catalogs = catalogs.ok_or_else(Problem::unanswered)?;
         self.gateway.agree(|side| {
             let answer = self.intact(received.answer())?;
-            Ok(page(&catalogs[side], &answer, quotes_integers(head)?))
+            Ok(page(
+                &catalogs[side],
+                &answer,
+                exchange.wishes[side].quotes_integers,
+            ))
         })
     }
 
@@ -37,17 +65,20 @@ impl Front {
         &self,
         head: Parts,
         pages: Pages,
+        wishes: &[Wishes; 2],
         transcript: &Transcript,
     ) -> Result<Response<Full<Bytes>>, Mismatch> {
-        let [headers, headers_again] = both(|side| self.headers(side, &head, &pages[side]));
-        let is_head = head.method == Method::HEAD;
-        transcript.check_head(&head)?;
+        let [headers, headers_again] = both(|side| wishes[side].headers(&pages[side]));
+        // A refusal may rest on the head as it was after the check of a call.
+        if pages[0].is_problem || !transcript.has_called() {
+            transcript.check_head(&head)?;
+        }
         let [page, page_again] = pages;
         transcript.expect(Expected {
             status: page_again.status,
             headers: headers_again,
             body: page_again.body,
-            is_head,
+            is_head: wishes[1].is_head,
         });
         let mut response = Response::new(Full::from(page.body));
         *response.status_mut() = page.status;
@@ -60,22 +91,24 @@ impl Front {
         }
         Ok(response)
     }
+}
 
-    fn headers(&self, side: usize, head: &Parts, page: &Page) -> Vec<(HeaderName, HeaderValue)> {
+impl Wishes {
+    fn headers(&self, page: &Page) -> Vec<(HeaderName, HeaderValue)> {
         let content_type = match page.status {
             StatusCode::NO_CONTENT => None,
             _ if !page.is_problem => Some((CONTENT_TYPE, "application/json")),
             _ => Some((CONTENT_TYPE, "application/problem+json")),
         };
-        let caching = (head.method != Method::POST).then_some((CACHE_CONTROL, "no-store"));
-        let sites = &self.access[side].sites;
-        let mut headers = sites.grants(head);
+        let caching = (!self.is_post).then_some((CACHE_CONTROL, "no-store"));
+        let mut headers = Vec::with_capacity(self.grants.len() + 2);
+        headers.extend_from_slice(&self.grants);
         let fixed = [content_type, caching, page.header.clone()];
         for (name, value) in fixed.into_iter().flatten() {
             headers.push((name, HeaderValue::from_static(value)));
         }
-        if let Some(algorithm) = digest::wanted(&head.headers)
-            && (page.is_problem || !sites.is_preflight(head))
+        if let Some(algorithm) = self.digest
+            && (page.is_problem || !self.is_preflight)
             && let Ok(digest) = algorithm.field(page.body.as_bytes()).try_into()
         {
             headers.push((HeaderName::from_static(digest::HEADER), digest));

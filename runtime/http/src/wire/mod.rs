@@ -79,6 +79,11 @@ impl Transcript {
         self.require(!self.has_called.replace(true))
     }
 
+    /// If so, the request has been checked.
+    pub(crate) fn has_called(&self) -> bool {
+        self.has_called.get()
+    }
+
     /// The service has said that the call did not run.
     pub(crate) fn allow_another_call(&self) {
         self.has_called.set(false);

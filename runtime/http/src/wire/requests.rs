@@ -66,6 +66,7 @@ impl Requests {
         trailers: Option<&HeaderMap>,
     ) -> bool {
         if let Some((head_bytes, body_bytes)) = match_usual_head(&self.bytes, head) {
+            self.length = head_bytes.checked_add(body_bytes);
             return self.bytes[head_bytes..].get(..body_bytes) == Some(body) && trailers.is_none();
         }
         let Some((again, again_body)) = reread::request(&self.bytes, self.input) else {
