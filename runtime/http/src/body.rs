@@ -8,9 +8,12 @@ use crate::wire::{BodyEnd, Transcript};
 use http_body_util::BodyExt;
 use hyper::body::{Body as _, Incoming};
 use hyper::{HeaderMap, StatusCode};
+use std::future::poll_fn;
+use std::pin::pin;
+use std::task::Poll;
 use std::time::Duration;
 use tokio::sync::{Semaphore, SemaphorePermit};
-use tokio::time::{Instant, timeout, timeout_at};
+use tokio::time::{Instant, timeout};
 
 /// The large requests together, as they have arrived. Each is in memory twice: as a body, and in its connection's transcript.
 const MAX_BUFFERED_BYTES: usize = 64 << 20;
@@ -82,9 +85,14 @@ impl Room {
     }
 
     async fn read(&self, incoming: Incoming, client: Client<'_>) -> Result<Body<'_>, Problem> {
+        let mut collecting = pin!(self.collect(incoming, client.transcript));
+        // Most bodies arrive with their head, and then need no timer.
+        let first_try = poll_fn(|context| Poll::Ready(collecting.as_mut().poll(context))).await;
+        if let Poll::Ready(collected) = first_try {
+            return collected.map_err(|failure| confirm(failure, client, Instant::now()));
+        }
         let began = Instant::now();
-        let collected =
-            timeout_at(began + BODY_TIME, self.collect(incoming, client.transcript)).await;
+        let collected = timeout(BODY_TIME, collecting).await;
         let collected = collected.unwrap_or(Err(Failure::TooSlow));
         collected.map_err(|failure| confirm(failure, client, began))
     }

@@ -5,6 +5,7 @@ use crate::client::Client;
 use crate::places::{IdleSince, Places};
 use crate::routes::Front;
 use crate::wire::{Tap, Transcript, Transport};
+use crate::woken::when_woken;
 use hyper::server::conn::http1;
 use hyper::service::service_fn;
 use hyper_util::rt::TokioIo;
@@ -193,7 +194,7 @@ async fn serve(
         tokio::select! {
             biased;
             ended = &mut connection => return ended,
-            () = front.health.stopping() => connection.as_mut().graceful_shutdown(),
+            () = when_woken(front.health.stopping()) => connection.as_mut().graceful_shutdown(),
         }
         connection.await
     };
@@ -203,9 +204,10 @@ async fn serve(
         }
     };
     tokio::select! {
+        biased;
         // hyper has already answered a malformed request, and other errors mean that the client is gone.
         _ = connection => {}
-        () = expiry => return,
+        () = when_woken(expiry) => return,
     }
     drop(serving);
     if transcript.is_damaged() {

@@ -44,7 +44,7 @@ pub(crate) struct Gateway {
     names: [Names; 2],
     on_corruption: fn(&str),
     last_id: RefCell<Guarded<u64>>,
-    waiting: RefCell<HashMap<u64, oneshot::Sender<Vec<u8>>>>,
+    waiting: RefCell<HashMap<u64, oneshot::Sender<Vec<u8>>, foldhash::fast::FixedState>>,
     unsent: RefCell<Vec<u8>>,
     /// The length of `unsent` again. A damaged length would send the frames of an earlier batch once more.
     unsent_bytes: Cell<usize>,

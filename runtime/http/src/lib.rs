@@ -25,6 +25,7 @@ mod schemas;
 mod sites;
 mod tokens;
 mod wire;
+mod woken;
 
 use access::Access;
 use gateway::Gateway;

@@ -8,6 +8,7 @@ use std::mem::MaybeUninit;
 /// hyper sends this by itself, when a body is first read after `Expect: 100-continue`.
 const CONTINUE: &[u8] = b"HTTP/1.1 100 Continue\r\n\r\n";
 const END_OF_HEAD: &[u8] = b"\r\n\r\n";
+const DATE_BYTES: usize = "Sun, 06 Nov 1994 08:49:37 GMT".len();
 /// The statuses with which hyper refuses a request by itself.
 const REFUSALS: [StatusCode; 3] = [
     StatusCode::BAD_REQUEST,
@@ -80,7 +81,8 @@ impl Responses {
                 refusals.any(|mut refusal| refusal.match_head(&self.current).is_some());
             return (is_refusal && is_malformed()).then_some(());
         };
-        expected.match_head(&self.current)?;
+        let usual = expected.match_usual_head(&self.current);
+        usual.or_else(|| expected.match_head(&self.current))?;
         if !expected.is_head && expected.status != StatusCode::NO_CONTENT {
             self.current.extend_from_slice(expected.body.as_bytes());
         }
@@ -96,6 +98,36 @@ impl Expected {
             body: String::new(),
             is_head: false,
         }
+    }
+
+    /// Compares the head with what hyper usually writes, which needs no parser. It can only prove a match.
+    fn match_usual_head(&self, head: &[u8]) -> Option<()> {
+        let mut rest = head.strip_prefix(b"HTTP/1.1 ")?;
+        rest = rest
+            .strip_prefix(self.status.as_str().as_bytes())?
+            .strip_prefix(b" ")?;
+        rest = rest.strip_prefix(self.status.canonical_reason()?.as_bytes())?;
+        for (name, value) in &self.headers {
+            rest = rest
+                .strip_prefix(b"\r\n")?
+                .strip_prefix(name.as_str().as_bytes())?;
+            rest = rest.strip_prefix(b": ")?.strip_prefix(value.as_bytes())?;
+        }
+        rest = rest.strip_prefix(b"\r\ncontent-length: ")?;
+        let mut length = 0_usize;
+        rest.first().filter(|digit| (b'1'..=b'9').contains(digit))?;
+        while let [digit @ b'0'..=b'9', after @ ..] = rest {
+            length = length
+                .checked_mul(10)?
+                .checked_add(usize::from(digit - b'0'))?;
+            rest = after;
+        }
+        if let Some(date) = rest.strip_prefix(b"\r\ndate: ") {
+            let (date, after) = date.split_first_chunk::<DATE_BYTES>()?;
+            rest = Some(after).filter(|_| date.iter().all(|byte| (b' '..=b'~').contains(byte)))?;
+        }
+        let has_length = self.status != StatusCode::NO_CONTENT && length == self.body.len();
+        (has_length && rest == END_OF_HEAD).then_some(())
     }
 
     /// Removes each header that it finds, so that none can count twice.
