@@ -59,13 +59,11 @@ pub(crate) struct Access {
     /// A web page can point its own host name at a loopback port. Without TLS or tokens, only `Host` gives that away.
     pub(crate) checks_host: bool,
     pub(crate) sites: Sites,
-    /// The last `Host` that was allowed. Nearly all requests have the same, and parsing it is costly.
-    pub(crate) usual_host: RefCell<Vec<u8>>,
 }
 
 impl Access {
-    /// See [`Sites::check`].
-    pub(crate) fn check_site(&self, head: &Parts) -> Result<(), Problem> {
+    /// See [`Sites::check`]. `usual` holds the last `Host` that was allowed: nearly all requests have the same, and parsing it is costly.
+    pub(crate) fn check_site(&self, head: &Parts, usual: &RefCell<Vec<u8>>) -> Result<(), Problem> {
         let mut hosts = head.headers.get_all(HOST).iter();
         let host = hosts.next().filter(|host| {
             !host.is_empty()
@@ -73,7 +71,7 @@ impl Access {
                 && head.uri.authority().is_none()
                 && !head.headers.contains_key(ORIGIN)
         });
-        let mut usual = self.usual_host.borrow_mut();
+        let mut usual = usual.borrow_mut();
         if host.is_some_and(|host| host.as_bytes() == *usual) {
             return Ok(());
         }
@@ -158,15 +156,15 @@ mod tests {
             needs_token: false,
             checks_host: true,
             sites: Sites::default(),
-            usual_host: RefCell::default(),
         };
+        let usual = RefCell::default();
         let is_allowed = |target: &str, headers: &[(&str, &str)]| {
             let mut request = hyper::Request::post(target);
             for (name, value) in headers {
                 request = request.header(*name, *value);
             }
             let (head, ()) = request.body(()).expect("a request").into_parts();
-            access.check_site(&head).is_ok()
+            access.check_site(&head, &usual).is_ok()
         };
         let (own, other) = (("host", "localhost:80"), ("host", "shop.example"));
         for _ in 0..2 {

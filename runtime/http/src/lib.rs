@@ -122,7 +122,6 @@ impl Server {
         let tokens = tokens.transpose()?;
         let access = Access {
             needs_token: tokens.is_some(),
-            usual_host: Default::default(),
             sites: std::mem::take(&mut settings.sites),
             checks_host: tls.is_none()
                 && settings.tokens.is_none()
@@ -198,6 +197,7 @@ impl Server {
             let is_attended = Arc::strong_count(&health) > 1;
             let front = Rc::new(Front {
                 access: [access.clone(), access],
+                usual_hosts: Default::default(),
                 tokens,
                 metrics,
                 health,

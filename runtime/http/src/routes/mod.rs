@@ -26,6 +26,7 @@ use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::{Damaged, both};
 use response::Wishes;
+use std::cell::RefCell;
 use std::hint::black_box;
 use std::io;
 use std::sync::Arc;
@@ -37,6 +38,8 @@ pub(crate) struct Front {
     pub(crate) service: String,
     /// One for each side.
     pub(crate) access: [Access; 2],
+    /// See [`Access::check_site`].
+    pub(crate) usual_hosts: [RefCell<Vec<u8>>; 2],
     pub(crate) tokens: Option<Arc<Tokens>>,
     pub(crate) gateway: Gateway,
     pub(crate) metrics: Metrics,
@@ -187,7 +190,7 @@ impl Front {
         let tokens = self.tokens.as_ref().map(|tokens| tokens.current());
         self.gateway.agree(|side| {
             let access = &self.access[side];
-            access.check_site(head)?;
+            access.check_site(head, &self.usual_hosts[side])?;
             if access.sites.is_preflight(head) {
                 return Ok(Admission::Preflight);
             }
