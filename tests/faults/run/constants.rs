@@ -5,8 +5,10 @@ use crate::common::{Ran, assert_has, command, file, folder};
 use std::io::Write;
 use std::process::{Child, Stdio};
 
-const PROGRAM: &str = "message Pay { cents: int, price: float }\non Pay(m) { reply m }\n";
-const BODY: &str = r#"{"cents": 4300, "price": 19.99}"#;
+/// An `int` is printed without a table, but the digits of a `duration` come from one.
+const PROGRAM: &str =
+    "message Pay { cents: int, price: float, wait: duration }\non Pay(m) { reply m }\n";
+const BODY: &str = r#"{"cents": 4300, "price": 19.99, "wait": "43s"}"#;
 
 fn start(name: &str, options: &[&str]) -> Child {
     let program = file(&folder(name), "echo.pasc", PROGRAM);
