@@ -44,8 +44,12 @@ def confine(directory):
 
 def threads(pid):
     """Their ids, by name."""
-    tasks = Path(f"/proc/{pid}/task").iterdir()
-    return {"main" if int(task.name) == pid else (task / "comm").read_text().strip(): int(task.name) for task in tasks}
+    found = {}
+    for task in Path(f"/proc/{pid}/task").iterdir():
+        # A thread may end at any time.
+        with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+            found["main" if int(task.name) == pid else (task / "comm").read_text().strip()] = int(task.name)
+    return found
 
 
 def sample(pid, work):
