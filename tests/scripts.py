@@ -93,7 +93,11 @@ LONG = {
         "tests/services/flips.py",
         "tests/services/flips.py --unprotected --flips 300",
     ],
-    "served-flips": ["tests/services/work_flips.py", "tests/services/work_flips.py --mode plain --flips 3000"],
+    "served-flips": [
+        "tests/services/work_flips.py",
+        "tests/services/work_flips.py --results --flips 2000",
+        "tests/services/work_flips.py --mode plain --flips 3000",
+    ],
     "older-releases": [
         f"{server}/upgrade.py --seconds 2 --release {commit}"
         for commit in ("836a23e", "7fa589d", "f147907", "f4d0b75")

@@ -1,5 +1,6 @@
 """Flips a bit in a running process while one of its threads is at a chosen instruction. Needs Linux on x86-64, and `perf`."""
 
+import bisect
 import contextlib
 import ctypes
 import os
@@ -22,6 +23,8 @@ RIP, RSP, BREAKPOINT, DEBUG_CONTROL = 128, 152, 848, 904
 # `perf` sees slow instructions more often than those after them, so the thread goes on for up to this many.
 MAX_STEPS = 16
 TARGETS = ["register", "stack", "pointee"]
+# A further target, for the first instruction of a function: its first argument, which is where a large result goes.
+RESULT = "result"
 
 
 class Moment(NamedTuple):
@@ -129,11 +132,13 @@ class Flip(threading.Thread):
         while stop != signal.SIGTRAP and not self.is_cancelled:
             stop = self.resume(CONTINUE, stop)
         ptrace(POKE_USER, self.tracee, DEBUG_CONTROL, 0)
-        steps = range(random.randrange(MAX_STEPS))
+        steps = range(0 if self.target == RESULT else random.randrange(MAX_STEPS))
         return stop == signal.SIGTRAP and all(self.resume(STEP) == signal.SIGTRAP for _ in steps)
 
     def flip(self):
         values = {name: ptrace(PEEK_USER, self.tracee, 8 * index) for index, name in enumerate(REGISTERS)}
+        if self.target == RESULT:
+            return self.divert_result(values["rdi"])
         # A high bit of a pointer or a length mostly causes a crash.
         bit = random.randrange(random.choice([8, 64]))
         if self.target == "register":
@@ -150,6 +155,16 @@ class Flip(threading.Thread):
         offset = random.randrange(0, reach, 8)
         return f"bit {bit} of [{name}+{offset}] = {self.flip_word(base + offset, bit):#x}"
 
+    def divert_result(self, pointer):
+        """Turns a pointer into the stack to the unused part of it. The caller then finds whatever was in the result's place before."""
+        top = ptrace(PEEK_USER, self.tracee, RSP)
+        bits = [bit for bit in range(16, 21) if pointer >> bit & 1]
+        if not bits or not 0 < pointer - top < 1 << 16:
+            return None
+        bit = random.choice(bits)
+        ptrace(POKE_USER, self.tracee, 8 * REGISTERS.index("rdi"), pointer ^ 1 << bit)
+        return f"bit {bit} of rdi = {pointer:#x}"
+
     def flip_word(self, address, bit):
         """Writes only one byte, because the other threads keep running. Returns the word as it was."""
         word = ptrace(PEEK_DATA, self.tracee, address)
@@ -165,6 +180,18 @@ def locate(layout, address):
     """The file and the offset in it. `layout` is a result of `mappings`."""
     path = next((path for span, _, path in layout if address in span), "?")
     return path, address - min((span.start for span, _, other in layout if other == path), default=0)
+
+
+def function_entries(layout, moments, binary):
+    """The first instruction of each function of the binary in which one of the moments lies."""
+    symbols = map(str.split, subprocess.check_output(["nm", "--defined-only", binary], text=True).splitlines())
+    starts = sorted(int(offset, 16) for offset, kind, _ in symbols if kind in "tT")
+    entries = set()
+    for moment in set(moments):
+        path, offset = locate(layout, moment.address)
+        if path == os.path.realpath(binary):
+            entries.add(moment._replace(address=moment.address - offset + starts[bisect.bisect(starts, offset) - 1]))
+    return list(entries)
 
 
 def function_names(layout, addresses):

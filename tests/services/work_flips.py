@@ -18,7 +18,7 @@ import tempfile
 from typing import NamedTuple
 
 from harness import PASC, Server, argument_parser, free_ports, heading, isolate, row, verdict, wait_for
-from tracer import TARGETS, Flip, Moment, confine, function_at, function_names, mappings, sample, threads
+from tracer import RESULT, TARGETS, Flip, Moment, confine, function_at, function_entries, function_names, mappings, sample, threads
 
 PROGRAM = """
 message Put   { value: text, amount: int }
@@ -217,13 +217,13 @@ class Trials:
             return wrong.args
 
 
-def run_flips(port, mode, count, moments):
+def run_flips(port, mode, count, moments, targets):
     """Returns how often each thread had each outcome. A wrong outcome may also come from an earlier flip since the node's start."""
     trials, counts = Trials(port, mode), collections.Counter()
     layout, names = list(mappings(trials.pid)), list(threads(trials.pid))
     while counts.total() < count:
         moment = Moment(random.choice(names), None) if random.random() < RESTING_SHARE else random.choice(moments)
-        flip = Flip(trials.pid, moment, random.choice(TARGETS))
+        flip = Flip(trials.pid, moment, random.choice(targets))
         outcome, detail = trials.outcome(flip)
         if detail:
             print(f"{outcome}: {moment.thread}, {flip.place}, in {function_at(layout, flip.instruction)}: {detail}", flush=True)
@@ -241,6 +241,7 @@ def main():
     parser.add_argument("--jobs", type=int, default=4, help="how many nodes are tested at once")
     parser.add_argument("--thread", help="hit only the samples of this thread, such as `http`")
     parser.add_argument("--function", help="hit only the samples in functions whose name matches this regular expression")
+    parser.add_argument("--results", action="store_true", help="hit only the pointers through which functions return large results")
     options = parser.parse_args()
     isolate(needs_namespaces=True)
     confine(tempfile.gettempdir())
@@ -251,11 +252,14 @@ def main():
     if options.function:
         names = function_names(list(mappings(trials.pid)), {moment.address for moment in moments})
         moments = [moment for moment in moments if re.search(options.function, names[moment.address])]
+    if options.results:
+        moments = function_entries(list(mappings(trials.pid)), moments, PASC)
+    targets = [RESULT] if options.results else TARGETS
     trials.node.remove()
     print(f"{len(moments)} samples at {len(set(moments))} instructions\n", flush=True)
     with concurrent.futures.ThreadPoolExecutor(options.jobs) as pool:
         shares = [len(range(job, options.flips, options.jobs)) for job in range(options.jobs)]
-        jobs = [pool.submit(run_flips, first_port + job, options.mode, share, moments) for job, share in enumerate(shares)]
+        jobs = [pool.submit(run_flips, first_port + job, options.mode, share, moments, targets) for job, share in enumerate(shares)]
         counts = sum((job.result() for job in jobs), collections.Counter())
     heading("thread", *OUTCOMES)
     for thread in sorted({thread for thread, _ in counts}):

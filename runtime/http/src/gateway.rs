@@ -256,6 +256,10 @@ impl Gateway {
 
     /// Decides something for side 0 and for side 1, and returns both results if they are equal. A refusal also needs both sides,
     /// because a flipped bit can make one up.
+    ///
+    /// This is inlined so that no single pointer returns both results. If that pointer were damaged, the caller would find the two
+    /// equal results of an earlier request.
+    #[inline(always)]
     pub(crate) fn agree<T: PartialEq>(
         &self,
         decide: impl Fn(usize) -> Result<T, Problem>,
@@ -361,12 +365,17 @@ pub(crate) fn built_in(fingerprint: u64, caller: &str, body: Vec<u8>) -> Call {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_batch_with_a_damaged_length_is_not_sent() {
-        thread_local!(static REPORTS: Cell<u32> = const { Cell::new(0) });
+    thread_local!(static REPORTS: Cell<u32> = const { Cell::new(0) });
+
+    fn counting_reports() -> Gateway {
         let mut settings = Settings::new(([127, 0, 0, 1], 0).into(), "shop", 1);
         settings.on_corruption = |_| REPORTS.set(REPORTS.get() + 1);
-        let gateway = Gateway::new(settings);
+        Gateway::new(settings)
+    }
+
+    #[test]
+    fn a_batch_with_a_damaged_length_is_not_sent() {
+        let gateway = counting_reports();
         gateway.unsent.borrow_mut().resize(128, 0);
         gateway.send_batch(|_| panic!("it was sent"));
         assert_eq!((REPORTS.get(), gateway.unsent.borrow().len()), (1, 0));
@@ -374,10 +383,7 @@ mod tests {
 
     #[test]
     fn conversions_that_differ_are_corruption() {
-        thread_local!(static REPORTS: Cell<u32> = const { Cell::new(0) });
-        let mut settings = Settings::new(([127, 0, 0, 1], 0).into(), "shop", 1);
-        settings.on_corruption = |_| REPORTS.set(REPORTS.get() + 1);
-        let gateway = Gateway::new(settings);
+        let gateway = counting_reports();
         let call = |byte| Ok(built_in(9, "ann", vec![byte]));
         assert!(gateway.frame(|_| call(0)).is_ok());
         assert!(gateway.frame(|_| Err(Problem::busy())).is_err());

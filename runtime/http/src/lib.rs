@@ -204,6 +204,7 @@ impl Server {
                 failures: Default::default(),
                 service: settings.service.clone(),
                 room: body::Room::new(),
+                requests: Default::default(),
                 gateway: Gateway::new(settings),
             });
             tokio::task::LocalSet::new().block_on(&runtime, async {

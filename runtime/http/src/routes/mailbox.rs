@@ -53,8 +53,9 @@ impl Front {
         };
         let cursor = || numbers(exchange.head, [("through", MAX_CURSOR)])?[0].ok_or_else(missing);
         let received = self.call_mailbox(ACKNOWLEDGE, exchange, cursor).await?;
-        self.gateway
-            .agree(|_| Ok(render::acknowledgement(&self.intact(received.answer())?)))
+        self.pages(exchange.wishes, |_| {
+            Ok(render::acknowledgement(&self.intact(received.answer())?))
+        })
     }
 
     async fn call_mailbox(

@@ -25,8 +25,8 @@ use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
 use hyper::{HeaderMap, Method, Response, StatusCode};
 use pasc_host::guard::{Damaged, both};
-use response::Wishes;
-use std::cell::RefCell;
+use response::{Pages, Wishes};
+use std::cell::{Cell, RefCell};
 use std::hint::black_box;
 use std::io;
 use std::sync::Arc;
@@ -46,6 +46,8 @@ pub(crate) struct Front {
     pub(crate) health: Arc<Health>,
     pub(crate) failures: Failures,
     pub(crate) room: Room,
+    /// How many requests have begun, on all connections.
+    pub(crate) requests: Cell<u64>,
 }
 
 /// A request whose caller is admitted.
@@ -56,9 +58,6 @@ struct Exchange<'e> {
     /// One for each side; `None` if the caller is anonymous.
     callers: [Option<Name>; 2],
 }
-
-/// The response, as each side has made it.
-type Pages = [Page; 2];
 
 #[derive(PartialEq)]
 enum Admission {
@@ -84,6 +83,7 @@ impl Front {
     ) -> io::Result<Response<Full<Bytes>>> {
         client.transcript.begin_request()?;
         let (head, body) = request.into_parts();
+        self.requests.update(|count| count + 1);
         let wishes = &both(|side| self.wishes(side, &head));
         let mut upload = Upload::new(body);
         let mut call_began = None;
@@ -117,7 +117,7 @@ impl Front {
         }
         if let Some(began) = call_began {
             let error = match &handled {
-                Ok([page, _]) => page.is_problem.then_some(page.status),
+                Ok(pages) => pages.first().is_problem.then_some(pages.first().status),
                 Err(problem) => Some(problem.status()),
             };
             (self.metrics).count_call(route_name(&head), error, began.elapsed());
@@ -125,12 +125,12 @@ impl Front {
         let pages = match handled {
             Ok(pages) => pages,
             Err(problem) => {
-                let pages = self.gateway.agree(|_| self.intact(problem.page()));
+                let pages = self.pages(wishes, |_| self.intact(problem.page()));
                 pages.map_err(|_| io::ErrorKind::ConnectionAborted)?
             }
         };
-        self.metrics.count(pages[0].status);
-        if self.must_hang_up(&head.headers, &pages[0]) {
+        self.metrics.count(pages.first().status);
+        if self.must_hang_up(&head.headers, pages.first()) {
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
         Ok(self.response(head, pages, wishes, client.transcript)?)
@@ -157,8 +157,9 @@ impl Front {
         let callers = match self.admit(head, certified)? {
             [Admission::Caller(first), Admission::Caller(second)] => [first, second],
             [Admission::Preflight, Admission::Preflight] => {
-                return (self.gateway)
-                    .agree(|_| Ok(Page::new(StatusCode::NO_CONTENT, String::new())));
+                return self.pages(wishes, |_| {
+                    Ok(Page::new(StatusCode::NO_CONTENT, String::new()))
+                });
             }
             _ => return self.intact(Err(Damaged("an HTTP request"))),
         };
@@ -170,9 +171,9 @@ impl Front {
         };
         let catalogs = self.catalogs_for(route_name(head)).await?;
         match self.gateway.agree(|side| route(head, &catalogs[side]))? {
-            [Route::Describe, Route::Describe] => {
-                (self.gateway).agree(|side| Ok(self.describe(side, &wishes[side], &catalogs[side])))
-            }
+            [Route::Describe, Route::Describe] => self.pages(wishes, |side| {
+                Ok(self.describe(side, &wishes[side], &catalogs[side]))
+            }),
             [Route::ReadMailbox, Route::ReadMailbox] => Box::pin(self.read_mailbox(exchange)).await,
             [Route::Acknowledge, Route::Acknowledge] => Box::pin(self.acknowledge(exchange)).await,
             [Route::Call, Route::Call] => {
@@ -185,6 +186,8 @@ impl Front {
         }
     }
 
+    /// Inlined for the same reason as [`Gateway::agree`].
+    #[inline(always)]
     fn admit(&self, head: &Parts, certified: &Certified) -> Result<[Admission; 2], Problem> {
         // Both sides must see the same version of the file.
         let tokens = self.tokens.as_ref().map(|tokens| tokens.current());

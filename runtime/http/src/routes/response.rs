@@ -1,6 +1,6 @@
 //! Makes each response twice: hyper gets the first, and the connection's transcript the second.
 
-use super::{Exchange, Front, Pages, quotes_integers};
+use super::{Exchange, Front, quotes_integers};
 use crate::catalog::Catalog;
 use crate::digest::{self, Algorithm};
 use crate::gateway::{CALL_TIME, Received};
@@ -16,6 +16,8 @@ use pasc_service::calls::{Answer, Outcome};
 
 /// All that a response takes from the head of its request. Each side reads it before the head is checked, so one check is enough.
 pub(super) struct Wishes {
+    /// The number of the request.
+    request: u64,
     pub(super) quotes_integers: bool,
     digest: Option<Algorithm>,
     /// The headers for a browser.
@@ -25,10 +27,34 @@ pub(super) struct Wishes {
     is_head: bool,
 }
 
+/// The response, as each side has made it.
+pub(super) struct Pages {
+    /// The number of the request. Several functions return both pages through one pointer. If that is damaged, the pages of an
+    /// earlier request stay in their place, and only this number tells them apart.
+    request: u64,
+    sides: [Page; 2],
+}
+
+impl Pages {
+    pub(super) fn first(&self) -> &Page {
+        &self.sides[0]
+    }
+
+    fn of_request(self, request: u64) -> Option<[Page; 2]> {
+        if self.request == request {
+            return Some(self.sides);
+        }
+        // The earlier request has already freed their memory.
+        std::mem::forget(self);
+        None
+    }
+}
+
 impl Front {
     pub(super) fn wishes(&self, side: usize, head: &Parts) -> Wishes {
         let sites = &self.access[side].sites;
         Wishes {
+            request: self.requests.get(),
             // A request with a wrong value is not admitted.
             quotes_integers: quotes_integers(head).unwrap_or(false),
             digest: digest::wanted(&head.headers),
@@ -37,6 +63,16 @@ impl Front {
             is_post: head.method == Method::POST,
             is_head: head.method == Method::HEAD,
         }
+    }
+
+    pub(super) fn pages(
+        &self,
+        wishes: &[Wishes; 2],
+        page: impl Fn(usize) -> Result<Page, Problem>,
+    ) -> Result<Pages, Problem> {
+        let sides = self.gateway.agree(page)?;
+        let request = wishes[0].request;
+        Ok(Pages { request, sides })
     }
 
     /// Renders an answer with the types of the version that gave it.
@@ -51,7 +87,7 @@ impl Front {
             |catalog: &Catalog| answer.outcome != Outcome::Replied || catalog.knows(answer.version);
         let catalogs = self.gateway.catalogs(CALL_TIME, fits).await;
         let catalogs = catalogs.ok_or_else(Problem::unanswered)?;
-        self.gateway.agree(|side| {
+        self.pages(exchange.wishes, |side| {
             let answer = self.intact(received.answer())?;
             Ok(page(
                 &catalogs[side],
@@ -68,6 +104,8 @@ impl Front {
         wishes: &[Wishes; 2],
         transcript: &Transcript,
     ) -> Result<Response<Full<Bytes>>, Mismatch> {
+        let pages = pages.of_request(wishes[1].request);
+        let pages = pages.ok_or_else(|| transcript.mismatch())?;
         let [headers, headers_again] = both(|side| wishes[side].headers(&pages[side]));
         // A refusal may rest on the head as it was after the check of a call.
         if pages[0].is_problem || !transcript.has_called() {
@@ -114,5 +152,20 @@ impl Wishes {
             headers.push((HeaderName::from_static(digest::HEADER), digest));
         }
         headers
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_pages_of_an_earlier_request_are_not_sent() {
+        let pages = |request| Pages {
+            request,
+            sides: both(|_| Page::new(StatusCode::NO_CONTENT, String::new())),
+        };
+        assert!(pages(7).of_request(7).is_some());
+        assert!(pages(6).of_request(7).is_none());
     }
 }
