@@ -46,6 +46,15 @@ fn other_rows_never_decide_what_a_value_means() {
 }
 
 #[test]
+fn a_point_that_turns_out_to_mark_thousands_gets_advice_that_works() {
+    let desk = Desk::echo("late_thousands", "n: Decimal");
+    let table = "n,x\n127.594,\n1.234.567,\n";
+    let option = "--decimal-mark comma";
+    desk.refuses(table, &[option]);
+    desk.reads(table, option, "{\"n\": 127594}\n{\"n\": 1234567}");
+}
+
+#[test]
 fn a_field_with_either_mark_takes_only_clear_values() {
     let desk = Desk::echo("either_mark", "n: Decimal");
     let mixed = "n;x\n1.234,5;\n1,234.5;\n";

@@ -159,7 +159,9 @@ impl Unreadable {
             Unreadable::AmbiguousNumber => {
                 "choose with `--decimal-mark point` or `--decimal-mark comma`"
             }
-            Unreadable::MixedMarks => "if both are right, add `--decimal-mark either`",
+            Unreadable::MixedMarks => {
+                "choose with `--decimal-mark point` or `--decimal-mark comma`, or add `--decimal-mark either` if both are right"
+            }
             Unreadable::OtherMark => "`--decimal-mark FIELD=MARK` sets the mark for one field",
             Unreadable::NotWhole => "declare the field as `Decimal` or `float`",
             Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit",
