@@ -37,6 +37,8 @@ pub(super) struct Responses {
     /// The response that is being written.
     current: Vec<u8>,
     written_bytes: usize,
+    /// The length of `current` again. A damaged length could let part of a head through, which some clients take for a response.
+    total_bytes: usize,
 }
 
 impl Responses {
@@ -51,7 +53,10 @@ impl Responses {
         is_malformed: impl FnOnce() -> bool,
     ) -> Option<&'o [u8]> {
         if self.current.is_empty() {
-            self.begin(offered, is_malformed)?;
+            self.total_bytes += self.begin(offered, is_malformed)?;
+        }
+        if self.current.len() != self.total_bytes {
+            return None;
         }
         let rest = self.current.get(self.written_bytes..)?;
         let count = offered.len().min(rest.len()).min(MAX_WRITE_BYTES);
@@ -60,33 +65,35 @@ impl Responses {
 
     pub(super) fn note_written(&mut self, count: usize) {
         self.written_bytes += count;
-        if self.written_bytes == self.current.len() {
-            self.written_bytes = 0;
+        if self.written_bytes == self.total_bytes {
+            (self.written_bytes, self.total_bytes) = (0, 0);
             self.current.clear();
             self.current.shrink_to(KEPT_BYTES);
         }
     }
 
-    /// hyper always offers a whole head. It is copied before it is checked, so that no flip fits in between.
-    fn begin(&mut self, offered: &[u8], is_malformed: impl FnOnce() -> bool) -> Option<()> {
+    /// hyper always offers a whole head. It is copied before it is checked, so that no flip fits in between. Returns the length of the
+    /// response.
+    fn begin(&mut self, offered: &[u8], is_malformed: impl FnOnce() -> bool) -> Option<usize> {
         let mut line_ends = memchr::memchr_iter(b'\n', offered).map(|at| at + 1);
         let head_bytes = line_ends.find(|end| offered[..*end].ends_with(END_OF_HEAD))?;
         self.current.extend_from_slice(&offered[..head_bytes]);
         if self.current == CONTINUE {
-            return Some(());
+            return Some(head_bytes);
         }
         let Some(mut expected) = self.waiting.pop_front() else {
             let mut refusals = REFUSALS.into_iter().map(Expected::refusal);
             let is_refusal =
                 refusals.any(|mut refusal| refusal.match_head(&self.current).is_some());
-            return (is_refusal && is_malformed()).then_some(());
+            return (is_refusal && is_malformed()).then_some(head_bytes);
         };
         let usual = expected.match_usual_head(&self.current);
         usual.or_else(|| expected.match_head(&self.current))?;
-        if !expected.is_head && expected.status != StatusCode::NO_CONTENT {
-            self.current.extend_from_slice(expected.body.as_bytes());
+        if expected.is_head || expected.status == StatusCode::NO_CONTENT {
+            return Some(head_bytes);
         }
-        Some(())
+        self.current.extend_from_slice(expected.body.as_bytes());
+        Some(head_bytes + expected.body.len())
     }
 }
 
@@ -166,5 +173,31 @@ impl Expected {
             && self.headers.is_empty()
             && length == needs_length.then_some(self.body.len());
         is_same.then_some(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const RESPONSE: &[u8] = b"HTTP/1.1 200 OK\r\ncontent-length: 2\r\n\r\n{}";
+
+    /// `stale_bytes` are left of an earlier, equal response, as after a flip in the length of the copy.
+    fn approved(stale_bytes: usize) -> Option<&'static [u8]> {
+        let mut responses = Responses::default();
+        responses.current.extend(&RESPONSE[..stale_bytes]);
+        responses.expect(Expected {
+            body: "{}".to_owned(),
+            ..Expected::refusal(StatusCode::OK)
+        });
+        responses.approve(RESPONSE, || false)
+    }
+
+    #[test]
+    fn a_damaged_length_lets_no_part_of_a_head_through() {
+        assert_eq!(approved(0), Some(RESPONSE));
+        for stale_bytes in 1..=RESPONSE.len() {
+            assert_eq!(approved(stale_bytes), None);
+        }
     }
 }
