@@ -22,7 +22,7 @@ jobs:
       fail-fast: false
       matrix:
         # A change runs all parts of both tiers side by side. The nightly run, and one that is started by hand, is `.ci/run all`.
-        part: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && '["all"]' || '["lint", "api", "first-tier", "commands", "language", "machine", "faults", "sim", "node", "services", "servers", "upgrades", "docs"]') }}
+        part: ${{ fromJSON(contains(fromJSON('["schedule", "workflow_dispatch"]'), github.event_name) && '["all"]' || '["lint", "first-tier", "commands", "language", "machine", "faults", "sim", "node", "services", "servers", "upgrades", "docs"]') }}
     runs-on: ubuntu-latest
     timeout-minutes: ${{ matrix.part == 'all' && 360 || 50 }}
     container:

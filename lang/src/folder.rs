@@ -8,7 +8,6 @@ use crate::typed::Body;
 use crate::{check, checked_files, codegen};
 
 /// How much of a file is checked.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Scope {
     /// What [`crate::check`] checks of it.
@@ -20,7 +19,6 @@ pub enum Scope {
 }
 
 /// Like [`crate::check`], with a scope for each file.
-#[doc(hidden)]
 pub fn check_scoped(
     source: &SourceFile,
     scope: impl Fn(&SourceFile) -> Scope,

@@ -32,23 +32,19 @@ mod optimise;
 mod resolve;
 mod source;
 mod syntax;
-#[doc(hidden)]
 pub mod testing;
 mod typed;
 
-#[doc(hidden)]
 pub use check::{Tree, Trees};
 pub use codegen::{CompiledTests, Expected, Step, StepKind, TestCase};
 pub use diagnostics::{
     Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
 };
-#[doc(hidden)]
 pub use folder::{Scope, check_scoped};
 pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
 pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
 pub use syntax::dump_tokens;
-#[doc(hidden)]
 pub use syntax::released::FROM_MIGRATION;
 pub use syntax::released::{Parsed, ast, dump_tree, parse};
 pub use typed::MAX_REGISTERS;
@@ -56,7 +52,6 @@ pub use typed::MAX_REGISTERS;
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;
 
 /// The compiler's own syntax tree, for pasc's tools. Unlike [`ast`], it changes with the language.
-#[doc(hidden)]
 pub mod tree {
     pub use crate::syntax::ast::*;
     pub use crate::syntax::{Parsed, parse};
@@ -82,7 +77,6 @@ pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
 }
 
 /// Checks a program, and returns the syntax trees of its files for the reference evaluator.
-#[doc(hidden)]
 pub fn trees(source: &SourceFile) -> Result<Trees, Vec<Diagnostic>> {
     check::trees(&resolve::load(source))
 }
@@ -119,7 +113,6 @@ pub fn compile_tests_unoptimised(source: &SourceFile) -> Result<CompiledTests, V
 
 /// Compiles a program once, for the search for miscompiles. The program is neither sealed nor verified, so nothing
 /// replaces code that the verifier would refuse.
-#[doc(hidden)]
 pub fn compile_once(source: &SourceFile, optimises: bool) -> Result<Program, Vec<Diagnostic>> {
     let (module, files, _) = checked(
         source,

@@ -3,7 +3,6 @@
 //! In: a name. Out: the text of the module. The native functions of the language are in the machine's
 //! own registry, `pasc_vm::natives`.
 
-#[doc(hidden)]
 pub mod released;
 
 macro_rules! modules {
@@ -32,7 +31,6 @@ pub fn needs(name: &str) -> Option<&'static str> {
 }
 
 /// The module that declares a record or enum.
-#[doc(hidden)]
 pub fn module_of_type(name: &str) -> Option<&'static str> {
     let declares = |line: &str| {
         let rest = line.strip_prefix("record ").or(line.strip_prefix("enum "));

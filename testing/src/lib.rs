@@ -16,6 +16,7 @@
 //! `PASC_ACCEPT=1` in the environment, they save the changes instead of failing.
 //!
 //! [`listing!`] and [`outputs!`] return such texts for a snapshot library such as insta. They keep their formats in all releases.
+#![warn(missing_docs)]
 
 mod checks;
 pub mod difference;

@@ -295,9 +295,7 @@ fn every_file_with_tests_is_a_module() {
     };
     for (name, _) in files.iter().filter(has_tests) {
         let mut module = Path::new(name.trim_end_matches("/mod.rs")).with_extension("");
-        if manifest.contains(&format!("path = \"{name}\""))
-            || name == "tests/released/f4d0b75/api.rs"
-        {
+        if manifest.contains(&format!("path = \"{name}\"")) {
             continue;
         }
         let declaration = format!("mod {};", module.file_name().unwrap().display());

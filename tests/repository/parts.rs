@@ -11,15 +11,8 @@ const IGNORE: &str = concat!("#[", "ignore");
 const IGNORE_TRIAL: &str = concat!("with_ignored", "_flag");
 
 /// Scripts that are in no step of `tests/scripts.py`, after the file that starts them.
-const RUN_ELSEWHERE: [(&str, &[&str]); 10] = [
+const RUN_ELSEWHERE: [(&str, &[&str]); 9] = [
     (".ci/servers", &["tests/scripts.py"]),
-    (
-        ".ci/api",
-        &[
-            "tests/released/api/check.py",
-            "tests/released/api/test_check.py",
-        ],
-    ),
     (".ci/run", &["docs/site/links.py"]),
     (".ci/parts", &[".ci/scan-mir.py"]),
     ("docs/site/build", &["docs/site/stage.py"]),

@@ -24,7 +24,6 @@ mod seam;
 
 pub mod program;
 
-#[doc(hidden)]
 pub mod memory;
 
 mod values;
@@ -39,7 +38,6 @@ mod storage;
 
 pub mod process;
 
-#[doc(hidden)]
 pub mod mirror;
 
 #[cfg(pasc_probe)]
@@ -47,13 +45,9 @@ pub mod probe;
 
 pub use base::{cores, error, limits, seeded, trap};
 pub use codec::{frame, timer, versions, wire};
-#[doc(inline)]
 pub use pasc_extension as extension;
-#[doc(inline)]
 pub use process::recovery::{self, Recovery};
-#[doc(inline)]
 pub use process::{Batch, Failure, Hardened, Input, Lockstep, Options, Plain, Process, Sequential};
-#[doc(inline)]
 pub use program::{Program, file, float::Float, host_value::Value, types};
 pub use storage::upgrade;
 
@@ -61,12 +55,10 @@ pub mod record {
     //! Redo records and snapshots: the bytes that a host stores.
 
     pub use crate::gate::record::{RECORD_MAGIC, needs_sync};
-    #[doc(hidden)]
     pub use crate::gate::record::{pages_start, version_of};
     pub use crate::storage::RecoveryError;
     pub use crate::storage::merge::Merge;
     pub use crate::storage::snapshot::{SNAPSHOT_MAGIC, SNAPSHOT_VERSION, snapshot_of};
-    #[doc(hidden)]
     pub use crate::storage::{
         contents,
         redo::{each_run, epoch_after, following},
@@ -85,7 +77,6 @@ pub const DISPATCH: &str = if cfg!(pasc_threaded) {
 };
 
 // Paths that embedders rarely need. `instructions` and `natives` are for our own crates; the others are released, and stay.
-#[doc(hidden)]
 pub use {
     base::check,
     codec::end,

@@ -29,7 +29,6 @@ mod place;
 mod program;
 mod rebuilt;
 mod registers;
-#[doc(hidden)]
 mod scripts;
 mod shapes;
 mod source;

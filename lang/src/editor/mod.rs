@@ -22,7 +22,6 @@ mod symbol;
 pub use format::format_what_parses;
 pub use scope::{keywords, type_names};
 pub use symbol::{Definition, File, Kind, Symbol};
-#[doc(hidden)]
 pub use {
     fixes::{Fix, apply, fixes},
     index::Origin,
@@ -104,7 +103,6 @@ impl Cursor<'_> {
     }
 
     /// The function or method whose arguments the cursor is in, and how many arguments come before it.
-    #[doc(hidden)]
     pub fn call(&self) -> Option<(Symbol, usize)> {
         let (offset, index) = Tokens::new(self.text()?).enclosing_call(self.offset)?;
         let (symbol, _) = Cursor { offset, ..*self }.symbol()?;

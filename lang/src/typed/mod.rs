@@ -5,7 +5,6 @@
 pub(crate) mod constant;
 pub(crate) mod keys;
 pub(crate) mod rewrite;
-#[doc(hidden)]
 pub(crate) mod script;
 pub(crate) mod term;
 mod tree;

@@ -5,21 +5,15 @@
 //! backup holds all nodes, and each gets its own state back.
 
 mod archive;
-#[doc(hidden)]
 pub mod commands;
-#[doc(hidden)]
 pub mod compare;
-#[doc(hidden)]
 pub mod data;
-#[doc(hidden)]
 pub mod differences;
 mod earlier;
-#[doc(hidden)]
 pub mod environment;
 mod guard;
 mod install;
 mod load;
-#[doc(hidden)]
 pub mod owner;
 mod pending;
 mod placements;
@@ -32,7 +26,6 @@ mod twice;
 pub use archive::{Archive, Saved};
 pub use install::Restored;
 pub use load::{Figures, check, load};
-#[doc(hidden)]
 pub use pending::check_no_restore_is_pending;
 pub use restore::Restore;
 pub use take::Take;

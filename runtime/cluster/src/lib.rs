@@ -7,7 +7,6 @@ pub mod authority;
 pub mod local;
 mod names;
 mod obstacles;
-#[doc(hidden)]
 pub mod orders;
 mod plan;
 pub mod remote;
@@ -16,7 +15,6 @@ mod supervise;
 
 pub use plan::{Plan, check_is_local, check_is_protected};
 pub use supervise::supervise;
-#[doc(hidden)]
 pub use {
     plan::{HttpPort, check_exposed, check_http_is_local, check_writable},
     supervise::supervise_with,

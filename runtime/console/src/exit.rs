@@ -117,7 +117,6 @@ impl From<Damaged> for Failed {
 }
 
 /// Ends the process at once, from any thread, because its code or constants are damaged. Buffered results are not written.
-#[doc(hidden)]
 pub fn trap(text: &str) -> ! {
     let _unfinished = crate::unfinished::remove_all();
     std::process::exit(Failed::new(Code::Trap, text).report() as i32)

@@ -36,7 +36,6 @@ impl Standard {
     }
 
     /// Locking creates the standard library's buffer, and a flipped bit in its length would print garbage. This does without it.
-    #[doc(hidden)]
     pub fn unlocked() -> Standard {
         Standard {
             out: Outlet::new(None),
@@ -59,7 +58,6 @@ impl Standard {
     }
 
     /// Empties two copies of a result that were made independently. They are written only if they are the same.
-    #[doc(hidden)]
     pub fn take_both(&mut self, [first, second]: [&mut Vec<u8>; 2]) -> Result<(), Failed> {
         self.write_both([first, second])?;
         first.clear();
@@ -68,7 +66,6 @@ impl Standard {
     }
 
     /// Like [`Standard::take_both`], but leaves the copies as they are.
-    #[doc(hidden)]
     #[inline]
     pub fn write_both(&mut self, [first, second]: [&[u8]; 2]) -> Result<(), Failed> {
         self.out.buffer(0).extend_from_slice(first);
@@ -77,7 +74,6 @@ impl Standard {
     }
 
     /// Drops the results that have not left yet.
-    #[doc(hidden)]
     pub fn discard(&mut self) {
         self.out.discard();
     }
@@ -124,7 +120,6 @@ pub fn protect_program(program: &Path, output: &Path) -> Result<(), Failed> {
 }
 
 /// Refuses an output that the command has read, or is going to read.
-#[doc(hidden)]
 pub fn protect_inputs(output: &Path) -> Result<(), Failed> {
     match output.as_os_str() != "-" && inputs::contains(output) {
         true => Err(Failed::usage(format!(
@@ -136,7 +131,6 @@ pub fn protect_inputs(output: &Path) -> Result<(), Failed> {
 }
 
 /// Whether a path such as `/dev/stdout` stands for a file that the shell has opened.
-#[doc(hidden)]
 pub fn names_descriptor(path: &Path) -> bool {
     links::descriptor(path).is_some()
 }
@@ -215,7 +209,6 @@ impl Target {
     }
 
     /// Like [`Target::create`], for a file that the command has read and is meant to update.
-    #[doc(hidden)]
     pub fn replace(path: &Path) -> Result<Target, Failed> {
         inputs::release(path);
         let replaced = path.metadata().ok();
@@ -242,7 +235,6 @@ impl Target {
     }
 
     /// Writes the first of two copies that were made independently. A regular file is complete only if it then holds the second.
-    #[doc(hidden)]
     pub fn write_both(&mut self, [first, second]: [&[u8]; 2]) -> Result<(), Failed> {
         match &mut self.0 {
             Destination::Standard(standard) => standard.write_both([first, second]),
@@ -299,7 +291,6 @@ pub fn whole_file(path: &Path, bytes: &[u8]) -> Result<(), Failed> {
 }
 
 /// Like [`whole_file`], for a file that the command has read and is meant to update.
-#[doc(hidden)]
 pub fn replace_file(path: &Path, bytes: &[u8]) -> Result<(), Failed> {
     let mut target = Target::replace(path)?;
     target.write(bytes)?;

@@ -20,7 +20,6 @@ thread_local! {
 }
 
 /// Returns what `run` says on this thread, without colours, for a report. An outer call sees none of it.
-#[doc(hidden)]
 pub fn record<T>(is_shown: bool, run: impl FnOnce() -> T) -> (T, String) {
     let outer = RECORDING.replace(Some((String::new(), is_shown)));
     let result = run();

@@ -42,7 +42,6 @@ impl Unfinished {
     }
 
     /// Its temporary name, and the one that it is to get.
-    #[doc(hidden)]
     pub fn names(&self) -> (&Path, &Path) {
         (&self.path, &self.place)
     }

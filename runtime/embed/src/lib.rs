@@ -98,6 +98,7 @@
 //! | `durable` | [`Durable`], which needs Unix | on |
 //! | `macros` | [`include_program!`]; without it, use `pasc build` and [`Program::from_bytes`] | off |
 //! | `compiler` | [`Program::from_file`] and [`Program::from_source`], which compile while the application runs | off |
+#![warn(missing_docs)]
 
 mod codec;
 mod convert;

@@ -95,7 +95,6 @@ impl Batch {
     }
 
     /// Whether the last entry belongs to this process, and has the length and the CRC of this record.
-    #[doc(hidden)]
     #[inline]
     pub fn ends_with(&self, process: usize, record: &[u8]) -> bool {
         let before = &self.bytes[..self.bytes.len().saturating_sub(record.len())];
@@ -156,7 +155,6 @@ fn header(number: u64, length: usize) -> [u8; HEADER_BYTES] {
 }
 
 /// The [`Batch::checksum`] of a stored batch that ends with `crc`, and whose entries take `length` bytes.
-#[doc(hidden)]
 pub fn stored_checksum(number: u64, length: usize, crc: [u8; CRC_BYTES]) -> u32 {
     // A CRC is linear, so the header's share can be taken out again.
     let mut share = Hasher::new();
@@ -253,13 +251,11 @@ impl<'b> Iterator for Entries<'b> {
 }
 
 /// Whether the CRC at the end of a record matches.
-#[doc(hidden)]
 pub fn is_intact(bytes: &[u8]) -> bool {
     let parts = bytes.split_last_chunk::<CRC_BYTES>();
     parts.is_some_and(|(content, crc)| crc32fast::hash(content) == u32::from_le_bytes(*crc))
 }
 
-#[doc(hidden)]
 pub fn word(bytes: &[u8], at: usize) -> Option<u64> {
     Some(u64::from_le_bytes(*bytes.get(at..)?.first_chunk()?))
 }

@@ -23,14 +23,11 @@ use std::ops::Range;
 /// What names of snapshots begin with.
 const SNAPSHOT: &str = "snapshot-";
 /// The CRC-32 of any bytes that end with their own CRC-32.
-#[doc(hidden)]
 pub const RESIDUE: u32 = 0x2144_df1c;
 
 /// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
-#[doc(hidden)]
 pub const EPOCH_AT: usize = 32;
 /// The word of the state that holds the epoch.
-#[doc(hidden)]
 pub const EPOCH: usize = 1;
 
 /// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
@@ -38,7 +35,6 @@ pub const EPOCH: usize = 1;
 pub const EPOCH_GAP: u64 = 1 << 36;
 
 /// The words of the state that hold the random generator.
-#[doc(hidden)]
 pub const RANDOM: Range<usize> = 8..12;
 
 /// What a process is made from.
@@ -54,7 +50,6 @@ pub struct Origin {
 
 impl Origin {
     /// The process with this state, which is converted unless it is that of a replicated service.
-    #[doc(hidden)]
     pub fn resume(&self, state: Image) -> Result<Machine, RecoverError> {
         self.restoring(Saved::Image(state))?.finish()
     }
@@ -166,7 +161,6 @@ pub(crate) fn bad_snapshot(address: &str, error: io::Error) -> Lost {
 }
 
 /// Checks the snapshot of a process, without loading it.
-#[doc(hidden)]
 pub fn check_snapshot(disk: &impl Disk, address: &str) -> Result<(), Lost> {
     let name = snapshot_name(address);
     let read = disk
@@ -239,7 +233,6 @@ fn check_reached(log: &Log, address: &str, epoch: u64) -> Result<(), Lost> {
 }
 
 /// The state of a process after the last batch of a log, without its program.
-#[doc(hidden)]
 pub fn load_contents(disk: &impl Disk, log: &Log, address: &str) -> Result<Contents, Lost> {
     let lost = |error| Lost::Process(address.to_owned(), RecoverError::Data(error));
     let image = disk
@@ -290,7 +283,6 @@ pub fn rewrite<D: Disk>(
 
 /// Checks that the snapshots on the disk need no file of the log before this one. It takes nothing else from memory, because a
 /// fault can empty a list of snapshots, or make a write report success although it has not happened.
-#[doc(hidden)]
 pub fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusable> {
     let stored = header(disk, file)?;
     let processes = stored.header.processes.iter();

@@ -50,7 +50,6 @@ impl Verdict {
 }
 
 /// What a process that votes says about its cluster. The lists have the addresses of such processes.
-#[doc(hidden)]
 pub struct Roster<'r> {
     /// Whether it has neither votes nor data.
     pub is_new: bool,
@@ -154,7 +153,6 @@ impl Control {
     }
 
     /// Whether a message that a process sends to itself has to wait until its state is on disk.
-    #[doc(hidden)]
     pub fn waits_for_disk(&self, output: &[u8]) -> bool {
         self.on_disk
             .is_some_and(|it| Frame::parse(output).is_ok_and(|frame| frame.fingerprint == it))
@@ -166,13 +164,11 @@ impl Control {
     }
 
     /// The reason in an output that asks the host to set its files aside.
-    #[doc(hidden)]
     pub fn keep_files<'f>(&self, output: &'f [u8]) -> Option<&'f str> {
         line_of(self.keep_files, output)
     }
 
     /// The messages about the addresses of a service's members.
-    #[doc(hidden)]
     pub fn seeking(&self) -> &Seeking {
         &self.seeking
     }
@@ -205,19 +201,16 @@ impl Control {
     }
 
     /// The input that says that the cluster continues from a backup or a dump.
-    #[doc(hidden)]
     pub fn continued(&self, to: &str) -> Option<Vec<u8>> {
         input(self.continued, to, &[])
     }
 
     /// The input that asks for a [`Roster`]. With `must_wait`, the process must not begin to vote on its own authority.
-    #[doc(hidden)]
     pub fn survey(&self, to: &str, must_wait: bool) -> Option<Vec<u8>> {
         input(self.roster.and(self.survey), to, &[must_wait.into()])
     }
 
     /// Finds the reply to [`Control::survey`] among the outputs.
-    #[doc(hidden)]
     pub fn roster<'o>(&self, outputs: &'o [u8]) -> Option<Roster<'o>> {
         let frame = Outputs::new(outputs)
             .flat_map(Frame::parse)
@@ -275,7 +268,6 @@ impl Control {
     }
 
     /// The fingerprints of the inputs that differ from node to node.
-    #[doc(hidden)]
     pub fn local_inputs(&self) -> impl Iterator<Item = u64> {
         let disk = [
             self.backup_wanted,
@@ -289,7 +281,6 @@ impl Control {
     }
 
     /// The fingerprints of `WallClock` and `Observe`, which are harmless in a replicated program.
-    #[doc(hidden)]
     pub fn harmless_inputs(&self) -> [Option<u64>; 2] {
         [self.wall_clock, self.observe]
     }
@@ -312,7 +303,6 @@ fn line_of(fingerprint: Option<u64>, output: &[u8]) -> Option<&str> {
 }
 
 /// The fingerprint of a message, if the program declares it with exactly these fields.
-#[doc(hidden)]
 pub fn find_message(
     program: &Program,
     name: &str,
@@ -326,7 +316,6 @@ pub fn find_message(
     matches.then(|| types.fingerprint(record))
 }
 
-#[doc(hidden)]
 pub fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<Vec<u8>> {
     let header = Header {
         fingerprint: fingerprint?,
@@ -339,7 +328,6 @@ pub fn input(fingerprint: Option<u64>, to: &str, body: &[u8]) -> Option<Vec<u8>>
 }
 
 /// The input that tells the Paxos server of a restored service how far the program has executed the log.
-#[doc(hidden)]
 pub fn executed(program: &Program, to: &str, slot: i64) -> Option<Vec<u8>> {
     input(
         find_message(program, "PascExecuted", &[("slot", Some(&Type::Int))]),
@@ -349,7 +337,6 @@ pub fn executed(program: &Program, to: &str, slot: i64) -> Option<Vec<u8>> {
 }
 
 /// How a restore asks a process whether its state has ever had any data.
-#[doc(hidden)]
 pub struct DataQuestion {
     question: u64,
     answer: u64,

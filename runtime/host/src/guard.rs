@@ -44,7 +44,6 @@ impl<T: Hash> Guarded<T> {
     }
 
     /// Guards the first of two results under the checksum of the second, so a fault while they were made shows too.
-    #[doc(hidden)]
     pub fn of_both(name: &'static str, [value, again]: [T; 2]) -> Guarded<T> {
         Guarded {
             value,
@@ -71,7 +70,6 @@ impl<T: Hash> Guarded<T> {
 
     /// Like [`Guarded::update`], but also applies the change to a copy, and takes the new checksum from that copy. So a fault during
     /// the change is detected too. The change must be repeatable. Returns the new value.
-    #[doc(hidden)]
     pub fn change(&mut self, mut change: impl FnMut(&mut T)) -> Result<&T, Damaged>
     where
         T: Clone,
@@ -92,7 +90,6 @@ impl<T: Hash> Guarded<T> {
 /// Computes something for side 0 and for side 1, and returns both results if they are equal. `name` appears in the error if they are not.
 ///
 /// An error counts only if both sides have one, because a flipped bit can also make up an error.
-#[doc(hidden)]
 #[inline]
 pub fn twice<T: PartialEq, E: From<Damaged>>(
     name: &'static str,
@@ -115,7 +112,6 @@ pub fn twice<T: PartialEq, E: From<Damaged>>(
 /// The first half of [`twice`], for results that are compared later or only in part. The optimiser cannot merge the two computations.
 ///
 /// In a run with `--two-cores`, side 1 computes [on the second core](on_second_core).
-#[doc(hidden)]
 #[inline]
 pub fn both<T>(mut compute: impl FnMut(usize) -> T) -> [T; 2] {
     [

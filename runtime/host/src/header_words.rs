@@ -36,7 +36,6 @@ fn overwrite<const WORD: usize>(machine: &mut Machine, value: &u64) -> Result<()
     }
 }
 
-#[doc(hidden)]
 impl Machine {
     pub fn set_epoch(&mut self, epoch: u64) -> Result<(), Damaged> {
         overwrite::<EPOCH>(self, &epoch)

@@ -28,42 +28,31 @@
 pub mod batch;
 pub mod clock;
 pub mod cluster_file;
-#[doc(hidden)]
 pub mod code;
 pub mod commit;
 pub mod compact;
 pub mod config;
 pub mod control;
-#[doc(hidden)]
 pub mod cores;
 pub mod deferred;
 pub mod disk;
-#[doc(hidden)]
 pub mod embedded;
-#[doc(hidden)]
 pub mod extract;
 pub mod guard;
 mod header_words;
-#[doc(hidden)]
 pub mod known;
 pub mod log;
-#[doc(hidden)]
 pub mod log_marks;
 pub mod machine;
 pub mod mark;
 pub mod members;
 pub mod memory;
-#[doc(hidden)]
 pub mod merge;
-#[doc(hidden)]
 pub mod outputs;
 pub mod process;
-#[doc(hidden)]
 pub mod records;
-#[doc(hidden)]
 pub mod revision;
 pub mod salvage;
-#[doc(hidden)]
 pub mod seeking;
 mod segment;
 mod span;
@@ -72,7 +61,6 @@ pub mod timers;
 pub mod trace;
 pub mod values;
 pub mod verify;
-#[doc(hidden)]
 pub mod version;
 
 pub use span::Span;

@@ -118,7 +118,6 @@ impl std::error::Error for Unusable {
 
 /// The error for a file that is intact, but of another history than the files around it.
 #[derive(Debug)]
-#[doc(hidden)]
 pub struct Foreign;
 
 impl fmt::Display for Foreign {
@@ -138,13 +137,11 @@ pub(crate) fn unreadable(file: &str, error: io::Error) -> Unusable {
 }
 
 /// The number of a file of the log.
-#[doc(hidden)]
 pub fn number_of(name: &str) -> Option<u64> {
     name.strip_prefix(PREFIX)?.parse().ok()
 }
 
 /// The CRC of the header that a file begins with, if that is intact.
-#[doc(hidden)]
 pub fn header_checksum(mut file: impl Read) -> io::Result<Option<u32>> {
     let mut bytes = Vec::new();
     match read_item(&mut file, &mut bytes) {
@@ -373,7 +370,6 @@ impl Log {
     }
 
     /// The epoch that each of these processes had reached after the batch `last`, or 0 if the log does not tell.
-    #[doc(hidden)]
     pub fn epochs(&self, processes: &[String], last: u64) -> Vec<u64> {
         let mut reached = BTreeMap::<&String, u64>::new();
         for segment in &self.segments {
@@ -409,7 +405,6 @@ impl Log {
     }
 
     /// Checks all files of the log, but keeps only what it takes to load processes and to continue.
-    #[doc(hidden)]
     pub fn outline<D: Disk>(disk: &D) -> Result<Log, Unusable> {
         Log::read_with(disk, Segment::shed)
     }

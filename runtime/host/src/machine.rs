@@ -37,7 +37,6 @@ pub enum End {
 
 impl End {
     /// What to tell the sender of an input that no handler completed.
-    #[doc(hidden)]
     pub fn problem(&self) -> Option<String> {
         match self {
             End::Done => None,
@@ -120,31 +119,26 @@ impl Machine {
     }
 
     /// Like [`Machine::handle`], but commits nothing. Returns `None` if the handler would change the state.
-    #[doc(hidden)]
     pub fn query(&mut self, input: Input, given: &mut Batch) -> Option<End> {
         given.clear();
         let end = each!(Machine, self, process => process.query(&input, given)).transpose()?;
         Some(self.end_of(end.map(Some)))
     }
 
-    #[doc(hidden)]
     pub fn digest(&mut self) -> Result<u64, Failure> {
         each!(Machine, self, process => process.digest())
     }
 
     /// Changes the limits. What the state already uses stays within them.
-    #[doc(hidden)]
     pub fn set_limits(&mut self, limits: &Limits) {
         let state_words = limits.state_words.max(self.top());
         each!(Machine, self, process => process.set_limits(&Limits { state_words, ..*limits }));
     }
 
-    #[doc(hidden)]
     pub fn program(&self) -> &Program {
         each!(Machine, self, process => process.program())
     }
 
-    #[doc(hidden)]
     pub fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
         let value = each!(Machine, self, process => process.variable(name))?;
         // Both lanes have read at the place that the first one's program gives.
@@ -240,7 +234,6 @@ impl Machine {
     }
 
     /// The words of the state, unless its copies differ.
-    #[doc(hidden)]
     pub fn words(&mut self) -> Option<&[u64]> {
         let copies = each!(Machine, self, process => process.copies());
         let (first, others) = copies.split_first()?;
@@ -253,7 +246,6 @@ impl Machine {
     }
 
     /// Injects a fault: flips these bits of a word in every copy of the state.
-    #[doc(hidden)]
     pub fn flip_everywhere(&mut self, word: usize, bits: u64) {
         for bit in (0..u64::BITS).filter(|bit| bits >> bit & 1 == 1) {
             (0..2).for_each(|copy| self.flip(copy, word, bit));
@@ -267,7 +259,6 @@ impl Machine {
 }
 
 /// See the methods of [`Process`] with the same names.
-#[doc(hidden)]
 impl Machine {
     pub fn usage(&self) -> Usage {
         each!(Machine, self, process => process.usage())
@@ -325,7 +316,6 @@ impl Machine {
         each!(Machine, self, process => process.reclaim(reclaim))
     }
 
-    #[doc(hidden)]
     pub fn defragment(&mut self, least_words: u64) -> Result<bool, Failure> {
         each!(Machine, self, process => process.defragment(least_words))
     }
@@ -416,7 +406,6 @@ impl Machine {
 }
 
 /// A saved state.
-#[doc(hidden)]
 pub enum Saved<'s> {
     Bytes(&'s [u8]),
     Image(Image),
@@ -474,7 +463,6 @@ impl Restoring {
         Restoring::of_saved(mode, program, options, saved)
     }
 
-    #[doc(hidden)]
     pub fn of_saved(
         mode: ModeName,
         program: Verified,
@@ -499,7 +487,6 @@ impl Restoring {
         Restoring::exactly(mode, verified(&program)?, &options.sealed(), saved)
     }
 
-    #[doc(hidden)]
     pub fn of_version(
         mode: ModeName,
         version: &[u8],
@@ -552,7 +539,6 @@ impl Restoring {
     }
 }
 
-#[doc(hidden)]
 pub fn verified(program: &Program) -> Result<Verified<'_>, RecoverError> {
     known::verify(program).map_err(|fault| RecoverError::Start(StartError::Program(fault)))
 }

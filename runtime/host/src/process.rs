@@ -48,7 +48,6 @@ impl Hosted {
     }
 
     /// Like [`Hosted::handle`], but `run` calls the machine. The simulator injects faults there.
-    #[doc(hidden)]
     pub fn handle_with(
         &mut self,
         bytes: &[u8],
@@ -119,7 +118,6 @@ impl Hosted {
     }
 
     /// Puts back a timer from [`Hosted::due`], as if its handler had failed.
-    #[doc(hidden)]
     pub fn retry_later(&mut self, order: &[u8], now: u64) {
         self.timers.failed(order, now);
     }

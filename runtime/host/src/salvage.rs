@@ -48,7 +48,6 @@ impl Salvage {
     }
 
     /// Like [`Log::outline`].
-    #[doc(hidden)]
     pub fn outline(disk: &impl Disk) -> Result<Salvage, Unusable> {
         Salvage::read_with(disk, Segment::shed)
     }

@@ -42,7 +42,6 @@ fn mark_of(last: u64, same: u64, run: Option<Run>, is_cached: bool) -> Vec<u8> {
 
 /// What a host that keeps a [running mark](crate::mark) knows at its start.
 #[derive(Clone, Copy)]
-#[doc(hidden)]
 pub struct Run {
     /// That of the present system, if it is known.
     pub cache: Option<Cache>,
@@ -51,7 +50,6 @@ pub struct Run {
 }
 
 /// The file with which a host continues its log, before it is written.
-#[doc(hidden)]
 pub struct Beginning {
     stored: Stored,
     checksum: Guarded<u32>,
@@ -199,7 +197,6 @@ impl<D: Disk> Store<D> {
     }
 
     /// Like [`Store::begin`]. With a `run`, the host must also call [`Store::sync_mark`] and [`Store::stop`].
-    #[doc(hidden)]
     pub fn begin_run(
         disk: D,
         log: &Log,
@@ -224,7 +221,6 @@ impl<D: Disk> Store<D> {
     }
 
     /// Gets the mark to the disk, so that after a power cut only later batches are in doubt.
-    #[doc(hidden)]
     pub fn sync_mark(&mut self) -> io::Result<()> {
         // A mark that a backup has linked must not change.
         if self.mark.links()? == 1 {
@@ -236,7 +232,6 @@ impl<D: Disk> Store<D> {
     }
 
     /// Notes on the disk that the log ends here, unless its end was in doubt and no batch has been added since.
-    #[doc(hidden)]
     pub fn stop(&mut self) -> io::Result<()> {
         self.run.take_if(|run| run.is_end_certain);
         self.disk.replace(MARK, &self.mark_bytes(false))

@@ -95,7 +95,6 @@ impl Timers {
     }
 
     /// Moves the order that is due first to a later time.
-    #[doc(hidden)]
     pub fn postpone_first(&mut self, deadline: u64) {
         if let Some(first) = self.first().map(|(setting, _)| setting)
             && let Some(order) = self.fire(first)
@@ -109,7 +108,6 @@ impl Timers {
     }
 
     /// The order that is due first, with the key under which it waits.
-    #[doc(hidden)]
     pub fn first(&self) -> Option<(Setting, &[u8])> {
         let (setting, order) = self.orders.first_key_value()?;
         Some((*setting, order))
@@ -151,7 +149,6 @@ impl Timers {
     }
 
     /// How many orders wait.
-    #[doc(hidden)]
     pub fn count(&self) -> usize {
         self.orders.len()
     }
@@ -182,7 +179,6 @@ impl Timers {
     }
 
     /// A line of a trace only names a timer. This puts in the order that waits for that timer, and leaves other records alone.
-    #[doc(hidden)]
     #[inline]
     pub fn firing(&self, record: Record) -> Record {
         if Timers::is_order(&record.frame)

@@ -62,7 +62,6 @@ impl<'p, M: Mode> Host<'p, M> {
     }
 
     /// Continues from a saved state, which may be of another version.
-    #[doc(hidden)]
     pub fn resume(
         Origin { whose, options }: Origin<'p>,
         state: Image,
@@ -82,7 +81,6 @@ impl<'p, M: Mode> Host<'p, M> {
     }
 
     /// Counts the inputs and outputs of a saved state from 1 again.
-    #[doc(hidden)]
     pub fn reset_counts(&mut self) {
         /// The words of the state that count inputs and outputs.
         const COUNTERS: [usize; 2] = [5, 7];
@@ -144,7 +142,6 @@ impl<'p, M: Mode> Host<'p, M> {
     }
 
     /// Like [`Host::numbered`], without a copy.
-    #[doc(hidden)]
     pub fn renumbered(&mut self, record: Record) -> Record {
         self.ordinal += 1;
         record.renumbered(self.ordinal)

@@ -101,7 +101,6 @@ impl Version {
     }
 
     /// Gives the options of another program the parameters and limits of this version, unless they have their own.
-    #[doc(hidden)]
     pub fn complete(&self, program: &Program, options: &mut Options) {
         for (name, value) in &self.params {
             let fits = program

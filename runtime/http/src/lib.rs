@@ -42,7 +42,6 @@ use std::time::Duration;
 use tokens::Tokens;
 use tokio::sync::mpsc;
 
-#[doc(hidden)]
 pub use sites::Sites;
 
 const HEARTBEAT: Duration = Duration::from_millis(100);
@@ -64,10 +63,8 @@ pub struct Settings {
     pub tokens: Option<PathBuf>,
     /// The messages that callers may send, if not all.
     pub expose: Option<Vec<String>>,
-    #[doc(hidden)]
     pub sites: Sites,
     /// The callers that must have a token, because they own a reliable mailbox.
-    #[doc(hidden)]
     pub workers: Vec<String>,
     /// How many connections it serves at once.
     pub most_connections: usize,
@@ -93,7 +90,6 @@ impl Settings {
     }
 
     /// Fails with a sentence if the file of tokens cannot be used.
-    #[doc(hidden)]
     pub fn check_tokens(&self) -> Result<(), String> {
         let mut files = self.tokens.iter();
         files.try_for_each(|path| Tokens::open(path, &self.service).map(drop))
@@ -162,7 +158,6 @@ impl Server {
     }
 
     /// What the node asks before it reports that it is ready, and before it stops.
-    #[doc(hidden)]
     pub fn health(&self) -> Box<dyn pasc_node::FrontHealth> {
         Box::new(Watch(self.health.clone()))
     }

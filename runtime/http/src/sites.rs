@@ -8,7 +8,6 @@ use hyper::{Method, StatusCode, Version};
 use std::net::IpAddr;
 
 /// Both in lower case.
-#[doc(hidden)]
 #[derive(Clone, Default)]
 pub struct Sites {
     hosts: Vec<String>,

@@ -7,7 +7,6 @@
 //! [`world`] runs two instances of these stages side by side, and commits the results only if they agree and there is no doubt.
 //! [`replay`] runs one, for tools that only need to know what the machine gets. Only pasc's own crates use this one.
 
-#![doc(hidden)]
 
 pub mod code_check;
 mod commit;

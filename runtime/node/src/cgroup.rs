@@ -14,7 +14,6 @@ use std::sync::OnceLock;
 const UNLIMITED: u64 = 1 << 60;
 
 /// Holds the number of nodes that one command has started. They are in the same groups, so each gets an equal part of the limit.
-#[doc(hidden)]
 pub const NODES_VARIABLE: &str = "PASC_LOCAL_NODES";
 
 static GROUPS: OnceLock<Vec<Group>> = OnceLock::new();

@@ -30,7 +30,6 @@ mod directory;
 mod endpoint;
 mod error;
 mod hardware;
-#[doc(hidden)]
 pub mod memory;
 mod net;
 mod node;
@@ -42,14 +41,11 @@ mod system;
 mod tally;
 #[cfg_attr(not(feature = "tls"), path = "tls/absent.rs")]
 mod tls;
-#[doc(hidden)]
 pub mod watchdog;
 
 pub use backup::{Lineage, Offline};
 pub use caller::Caller;
-#[doc(hidden)]
 pub use cgroup::NODES_VARIABLE;
-#[doc(hidden)]
 pub use claims::Claim;
 pub use cores::{release_core, use_two_cores};
 pub use directory::{
@@ -57,13 +53,10 @@ pub use directory::{
 };
 pub use endpoint::Endpoint;
 pub use error::Failed;
-#[doc(hidden)]
 pub use error::is_descriptor_lost;
 pub use hardware::RECENT_FAULTS;
 pub use net::Channel;
-#[doc(hidden)]
 pub use net::listen;
-#[doc(hidden)]
 pub use node::{CallReceipt, FrontHealth, Inlet};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;
@@ -72,18 +65,14 @@ pub use setup::{
     ClientCertificates, Extras, Level, NodeTls, Peer, Port, PortExtras, PortTls, Report, Resident,
     Restarts, Scrubbing, Setup, TlsFiles,
 };
-#[doc(hidden)]
 pub use tally::Tally;
 #[cfg(feature = "tls")]
 pub use tls::{Certificate, Role, read_certificates};
-#[doc(hidden)]
 #[cfg(feature = "tls")]
 pub use tls::{ClientChain, ServerTls, check_tls, check_tls_loads};
-#[doc(hidden)]
 pub use {
     setup::core_residents, system::offline as offline_system, system::stopped as stopped_system,
 };
 
 /// Whether the compiler optimised this crate. The `pasc` crate cannot ask about itself, because even a release build leaves it unoptimised.
-#[doc(hidden)]
 pub const IS_OPTIMISED: bool = !cfg!(pasc_unoptimised);

@@ -54,10 +54,8 @@ pub struct Extras {
     pub scrubbing: Scrubbing,
     /// Lets a new cluster start once a majority of its nodes is running.
     pub bootstrap: bool,
-    #[doc(hidden)]
     pub has_addresses: bool,
     /// The commit that the executable was built from.
-    #[doc(hidden)]
     pub commit: Option<&'static str>,
     /// The residents, by index, whose volatile changes wait in memory for their next other change.
     pub deferring: Vec<usize>,
@@ -65,9 +63,7 @@ pub struct Extras {
     pub heals: bool,
     /// Whether it runs inside somebody else's application. It then opens no port, and leaves that application's
     /// limits and machine code alone.
-    #[doc(hidden)]
     pub is_embedded: bool,
-    #[doc(hidden)]
     pub options: pasc_core::options::SavedOptions,
 }
 
@@ -158,7 +154,6 @@ pub struct Restarts {
     #[serde(skip)]
     pub recent_faults: usize,
     /// What all earlier runs have counted.
-    #[doc(hidden)]
     #[serde(skip)]
     pub earlier: crate::tally::Tally,
 }

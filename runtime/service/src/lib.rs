@@ -23,7 +23,6 @@
 //! | `mail/` | the same queues for an embedded program |
 //! | `rules.rs` | everything that must not change without a new revision |
 //! | `released/` | the rules of earlier revisions |
-#![doc(hidden)]
 
 pub mod addresses;
 mod bundle;

@@ -80,7 +80,6 @@ pub fn read_text(path: &Path, limit_bytes: usize, what: &str) -> io::Result<Stri
 }
 
 /// The error for input that passes a limit.
-#[doc(hidden)]
 pub fn too_large(what: &str, limit_bytes: usize) -> io::Error {
     let rounded = match limit_bytes.trailing_zeros() {
         30.. => format!(" ({} GiB)", limit_bytes >> 30),

@@ -33,7 +33,6 @@ impl<'p> Reader<'p> {
     }
 
     /// Another system's records go to the first process.
-    #[doc(hidden)]
     pub fn open_files(mut files: Files, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
         files.open = intake::shared(files.open);
         Ok(Reader {
@@ -54,7 +53,6 @@ impl<'p> Reader<'p> {
     }
 
     /// For its advice and remarks.
-    #[doc(hidden)]
     pub fn parser(&self) -> &Parser<'p> {
         &self.parsers[0]
     }

@@ -74,13 +74,11 @@ impl Record {
     }
 
     /// The record under another ordinal. A damaged record stays damaged.
-    #[doc(hidden)]
     pub fn renumbered(mut self, ordinal: u64) -> Record {
         self.renumber(ordinal);
         self
     }
 
-    #[doc(hidden)]
     #[inline]
     pub fn renumber(&mut self, ordinal: u64) {
         if self.ordinal != ordinal {

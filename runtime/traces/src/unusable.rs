@@ -33,7 +33,6 @@ impl Unusable {
     }
 
     /// Memory can run out for only one of two parsers, so this failure is no sign of corruption.
-    #[doc(hidden)]
     pub fn is_out_of_memory(&self) -> bool {
         self.is_out_of_memory
     }

@@ -79,7 +79,6 @@ impl<'h> Handover<'h> {
     }
 
     /// Like [`Handover::take_over`], but only in memory.
-    #[doc(hidden)]
     pub fn rehearse(&self, plan: &Plan, node: usize) -> Result<Report, Failed> {
         let (text, warnings) = match self.choose_start(plan)? {
             Start::OwnState => (
@@ -100,7 +99,6 @@ impl<'h> Handover<'h> {
     }
 
     /// Whether ZooKeeper's files have replaced our state.
-    #[doc(hidden)]
     pub fn is_exported(&self) -> bool {
         matches!(self.note, Some((Owner::Zookeeper, _))) && self.zxid.is_some()
     }
@@ -165,7 +163,6 @@ impl<'h> Handover<'h> {
     }
 
     /// Renames the directory of our node, if it exists.
-    #[doc(hidden)]
     pub fn set_state_aside(&self) -> Result<(), Failed> {
         let aside = set_aside(&self.state);
         if let Some(aside) = aside.map_err(|error| Failed::write(self.state.display(), &error))? {

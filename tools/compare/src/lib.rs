@@ -6,7 +6,6 @@
 //!
 //! Only pasc's own crates use this one.
 
-#![doc(hidden)]
 
 mod budget;
 mod comparison;

@@ -46,7 +46,6 @@ pub use setup::presets::{GROWTH, PRESETS, RECOVERY, preset};
 pub use setup::settings::{Happening, ModeName, Progress, Settings};
 pub use setup::workload::{MOST_STEPS, Workload, WorkloadInput};
 
-#[doc(hidden)]
 pub mod kept {
     pub use crate::framework::resume::open_lines as open;
 }

@@ -43,7 +43,6 @@ impl<'p> Profile<'p> {
     }
 
     /// Like [`Profile::measure_after`], for the inputs that the process gets in some run.
-    #[doc(hidden)]
     pub fn of_inputs(
         subject: &'p Subject,
         inputs: &[pasc_traces::Record],

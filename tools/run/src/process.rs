@@ -82,7 +82,6 @@ impl Subject {
 }
 
 /// Describes the first invariant of a process that does not hold, with the values of the state.
-#[doc(hidden)]
 pub fn violation<'p, M: Mode + 'p>(host: &mut Host<'p, M>) -> Result<Option<String>, Failure> {
     (host as &mut dyn Process).violation()
 }

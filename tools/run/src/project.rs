@@ -9,8 +9,6 @@ use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The folder for test files that do not lie beside their program.
-#[doc(hidden)]
-#[doc(hidden)]
 pub const TEST_FOLDER: &str = "tests";
 /// The files that mark the folder of a project.
 const MARKS: [&str; 2] = ["Cargo.toml", ".git"];

@@ -83,7 +83,6 @@ const LEAST: [&str; 3] = ["crashes", "partitions", "asc"];
 
 impl Report {
     /// The report of a single run.
-    #[doc(hidden)]
     pub fn of_run(cluster: &Cluster, outcome: &Outcome) -> Report {
         let mut total = Total::default();
         total.add(0, Ok(with_latencies(outcome.clone())), false);

@@ -8,7 +8,6 @@ pub mod chart;
 pub mod check;
 mod client;
 pub mod cluster;
-#[doc(hidden)]
 mod computer;
 pub mod config;
 mod judge;
@@ -22,10 +21,8 @@ mod random;
 pub mod recording;
 pub mod replay;
 pub mod schedule;
-#[doc(hidden)]
 pub mod service;
 pub mod shrink;
-#[doc(hidden)]
 pub mod story;
 pub mod world;
 
@@ -40,7 +37,6 @@ pub use schedule::Schedule;
 pub use shrink::Shrink;
 pub use world::{Settings, Worker};
 
-#[doc(hidden)]
 pub use {
     check::{explain, history, linear},
     pasc_host::cluster_file::merge,

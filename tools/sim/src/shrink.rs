@@ -61,7 +61,6 @@ impl<'c> Shrink<'c> {
     }
 
     /// Like [`Shrink::search`], but shortens the story too.
-    #[doc(hidden)]
     pub fn search_story(mut self) -> (Schedule, Story) {
         loop {
             let before = self.story.clone();

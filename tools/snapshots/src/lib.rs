@@ -2,7 +2,6 @@
 //!
 //! Only pasc's own crates use this one. For tests in Rust, see `pasc-testing`.
 
-#![doc(hidden)]
 
 mod align;
 pub mod difference;

@@ -3,7 +3,6 @@
 //! Each lane has its own instance, and the gate compares what the lanes make of the results. So a fault inside an
 //! extension is caught like any other, and so is a result that depends on a clock, an address or an earlier message.
 
-#[doc(hidden)]
 pub mod observer;
 
 use std::collections::BTreeMap;

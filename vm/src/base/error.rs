@@ -62,7 +62,6 @@ codes! {
 
 impl ErrorCode {
     /// Whether the handler has run out of a resource, and might succeed with more of it.
-    #[doc(hidden)]
     pub fn is_limit(self) -> bool {
         use ErrorCode::*;
         matches!(
@@ -249,7 +248,6 @@ pub struct RuntimeError {
 
 impl RuntimeError {
     /// What a caller may know: the message of a failed `assert`, or else the kind of error.
-    #[doc(hidden)]
     pub fn cause(&self) -> &str {
         match (self.code, &self.values[..]) {
             (ErrorCode::Assertion, [message]) => message,

@@ -201,7 +201,6 @@ pub fn build(header: &Header, body: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 /// Like [`build`], but it replaces the content of a buffer.
-#[doc(hidden)]
 pub fn build_in(header: &Header, body: &[u8], out: &mut Vec<u8>) -> Result<(), String> {
     for (name, address) in [
         ("sender", header.sender),

@@ -133,7 +133,6 @@ pub fn unreadable(sender: &Program, receiver: &Program) -> Vec<(String, String)>
 type Convert<'p> = Box<dyn Fn(&[u8]) -> Option<Vec<u8>> + 'p>;
 
 /// Converts a stored message of one version for another, as a value of the state would be. The error is a phrase.
-#[doc(hidden)]
 pub fn converter<'p>(
     from: &'p Program,
     record: TypeId,
@@ -166,7 +165,6 @@ pub fn converter<'p>(
 }
 
 /// What it takes to read some of a program's messages: their types, and its marks.
-#[doc(hidden)]
 pub fn only_messages(program: &Program, is_wanted: impl Fn(TypeId) -> bool) -> Option<Program> {
     let mut records = Vec::from_iter(
         program

@@ -34,7 +34,6 @@ impl Mode for Sequential {
 }
 
 /// A mode with the portable dispatcher, whatever the build's own is: for tests that compare the two.
-#[doc(hidden)]
 #[derive(Debug)]
 pub struct Portable<M>(std::marker::PhantomData<M>);
 

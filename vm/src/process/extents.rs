@@ -39,7 +39,6 @@ impl<M: Mode> Process<M> {
 
     /// For tests: how many words of the state are neither free nor part of a variable. This is positive after a leak,
     /// and negative or `None` if a block has two owners.
-    #[doc(hidden)]
     pub fn unowned_words(&mut self) -> Option<i64> {
         let (lane, copy) = self.gate.first();
         let spare_words =
@@ -48,7 +47,6 @@ impl<M: Mode> Process<M> {
     }
 
     /// For tests: frees the spare room of one lane and fills the filter of its log, so that it takes other code than its twin.
-    #[doc(hidden)]
     pub fn cramp_lane(&mut self, side: usize) {
         if let Some(lane) = self.gate.parts_mut().0.get_mut(side) {
             lane.clear();

@@ -27,7 +27,6 @@ pub struct Described {
 
 impl RuntimeError {
     /// A CRC of its text, and of the ordinal of the input that has failed. See [`Process::error_checksum`].
-    #[doc(hidden)]
     pub fn checksum_of(text: &[u8], ordinal: u64) -> u32 {
         // The label keeps a record or frame, which has a CRC of its own, from passing as an error.
         crate::base::crc::crc32(&[b"error".as_slice(), &ordinal.to_le_bytes(), text].concat())
@@ -38,7 +37,6 @@ impl RuntimeError {
     }
 }
 
-#[doc(hidden)]
 impl<M: Mode> Process<M> {
     /// From now on, the error for a limit names the line that has used most of it. To find that line, the handler runs again, slowly.
     pub fn explain_limits(&mut self) {

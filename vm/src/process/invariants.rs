@@ -15,7 +15,6 @@ use crate::program::verify::Verified;
 use crate::storage::redo::each_run;
 
 /// What the check of an invariant has found.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Finding {
     Holds,
@@ -54,7 +53,6 @@ impl Overwritten {
     }
 }
 
-#[doc(hidden)]
 impl<M: Mode> Process<M> {
     /// Checks invariants under the present limits.
     pub fn check_invariants(&mut self, invariants: &[HandlerId]) -> Result<Vec<Finding>, Failure> {

@@ -11,14 +11,12 @@ mod describe;
 mod extents;
 mod failure;
 mod invariants;
-#[doc(hidden)]
 pub mod loader;
 mod query;
 mod receipt;
 pub mod recovery;
 mod repair;
 mod switch;
-#[doc(hidden)]
 pub mod trial;
 mod upkeep;
 
@@ -42,11 +40,8 @@ use crate::program::{HandlerId, HandlerKind, Program};
 use crate::storage::snapshot;
 pub use batch::{Batch, End};
 pub use extents::{Extent, MemoryUse};
-#[doc(hidden)]
 pub use failure::Described;
-#[doc(hidden)]
 pub use invariants::Finding;
-#[doc(hidden)]
 pub use receipt::{Ending, Receipt};
 pub use repair::Owner;
 use std::sync::Arc;

@@ -12,7 +12,6 @@ use crate::memory::state::{EPOCH, PAGE_WORDS, SENT, StateCopy, TOP};
 use crate::program::Program;
 use crate::program::host_value::Value;
 
-#[doc(hidden)]
 impl<M: Mode> Process<M> {
     /// Handles an input, but commits nothing, not even its ordinal. If the handler would change the state, returns `None`.
     /// Otherwise, appends its frames to `batch`.

@@ -51,7 +51,6 @@ pub enum Ending {
     Failed(Box<Described>),
 }
 
-#[doc(hidden)]
 impl<M: Mode> Process<M> {
     /// Whether it has two lanes, and so gives receipts.
     pub fn is_hardened(&self) -> bool {

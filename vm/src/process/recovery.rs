@@ -85,7 +85,6 @@ impl<M: Mode> Recovery<M> {
     }
 
     /// Begins with a snapshot that has been read in pieces.
-    #[doc(hidden)]
     pub fn of_image(
         program: Verified,
         options: &Options,
@@ -126,7 +125,6 @@ impl<M: Mode> Recovery<M> {
     }
 
     /// The value of a variable of the type `bytes`, if a record has handed the state over to another version.
-    #[doc(hidden)]
     pub fn variable_after_switch(&self, name: &str) -> Option<&[u8]> {
         let (lanes, copies) = self.has_version_record.then(|| self.process.gate.parts())?;
         snapshot::find_bytes(
@@ -137,7 +135,6 @@ impl<M: Mode> Recovery<M> {
     }
 
     /// Finishes with another program than it began with.
-    #[doc(hidden)]
     pub fn replace_program(
         &mut self,
         program: Verified,

@@ -92,7 +92,6 @@ fn version_record(
         .ok_or(Trap::State.into())
 }
 
-#[doc(hidden)]
 impl<M: Mode> Process<M> {
     /// Like [`Process::start_verified`], but leaves room for the variables of later versions.
     pub fn start_with_room(program: Verified, options: &Options) -> Result<Process<M>, StartError> {

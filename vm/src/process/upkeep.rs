@@ -16,7 +16,6 @@ use crate::storage::redo::each_run;
 use crate::storage::schema::types_of;
 use crate::storage::stream::{Head, Image, Tail};
 
-#[doc(hidden)]
 impl<M: Mode> Process<M> {
     /// The size of the first copy.
     pub fn usage(&self) -> Usage {

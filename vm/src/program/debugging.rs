@@ -31,7 +31,6 @@ impl Site {
 
 impl Debug {
     /// The inlined calls around a position, the innermost first; see [`Debug::spans`].
-    #[doc(hidden)]
     pub fn inlined_calls(&self, position: u32) -> &[CodeSpan] {
         let after = self.spans.partition_point(|span| span.position <= position);
         let groups = self.spans[..after].chunk_by(|a, b| a.position == b.position);
@@ -111,7 +110,6 @@ impl RegisterNames {
     }
 }
 
-#[doc(hidden)]
 impl Program {
     /// All instructions, with their positions.
     pub fn instructions(&self) -> impl Iterator<Item = (u32, Instruction)> {

@@ -16,7 +16,6 @@ pub fn record() -> Type {
     }
 }
 
-#[doc(hidden)]
 impl Program {
     /// The message of `on end`, if the program has that handler.
     pub fn end_message(&self) -> Option<MessageId> {

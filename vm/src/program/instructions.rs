@@ -85,7 +85,6 @@ pub enum Kind {
 }
 
 /// What an instruction does besides writing its result. The compiler reorders, drops and shares by this alone.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Effect {
@@ -98,7 +97,6 @@ pub enum Effect {
 }
 
 /// What the result of an instruction refers to.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 #[non_exhaustive]
 pub enum Output {
@@ -365,13 +363,11 @@ macro_rules! generate {
             }
 
             /// What the instruction does besides writing its result.
-            #[doc(hidden)]
             pub fn effect(self) -> Effect {
                 match self { $(Opcode::$name => Effect::$effect,)+ }
             }
 
             /// What the result refers to.
-            #[doc(hidden)]
             pub fn output(self) -> Output {
                 match self { $(Opcode::$name => Output::$output,)+ }
             }

@@ -40,7 +40,6 @@ pub enum FieldMark {
 
 impl TypeTable {
     /// The records among these types and their parts.
-    #[doc(hidden)]
     pub fn records_within(&self, types: impl IntoIterator<Item = TypeId>) -> BTreeSet<TypeId> {
         let (mut todo, mut seen) = (Vec::from_iter(types), BTreeSet::new());
         while let Some(id) = todo.pop() {
@@ -69,7 +68,6 @@ impl TypeTable {
 
 impl Program {
     /// In the order in which they run.
-    #[doc(hidden)]
     pub fn upgrade_steps(&self) -> Vec<Step> {
         let Some(record) = self.migrations_record() else {
             let handlers = self
@@ -118,7 +116,6 @@ impl Program {
     }
 
     /// The instructions of a region, and of all functions that it can reach.
-    #[doc(hidden)]
     pub fn reachable(&self, region: Region) -> Vec<Instruction> {
         let (mut todo, mut called, mut found) = (vec![region], BTreeSet::new(), Vec::new());
         while let Some(Region { start, end }) = todo.pop() {

@@ -4,28 +4,19 @@
 //! trusted before [`crate::program::verify`] has seen it.
 
 pub mod abi;
-#[doc(hidden)]
 pub mod appends;
 pub mod assemble;
 pub(crate) mod conversion;
-#[doc(hidden)]
 pub mod debugging;
-#[doc(hidden)]
 pub mod decimal;
 pub mod disassemble;
-#[doc(hidden)]
 pub mod end;
 pub mod file;
 pub mod float;
-#[doc(hidden)]
 pub mod host_value;
-#[doc(hidden)]
 pub mod instructions;
-#[doc(hidden)]
 pub mod marks;
-#[doc(hidden)]
 pub mod migrations;
-#[doc(hidden)]
 pub mod natives;
 pub mod packing;
 mod prebuilt;
@@ -36,7 +27,6 @@ pub mod verify;
 
 use crate::seam::touch;
 use host_value::Value;
-#[doc(inline)]
 pub use {instructions::released as isa, natives::released as native};
 
 use instructions::{FixedOffset, NativeId, StateOffset, Target};
@@ -363,7 +353,6 @@ impl Program {
     }
 
     /// Whether it calls `merge_free_memory()`.
-    #[doc(hidden)]
     pub fn merges_free_memory(&self) -> bool {
         self.calls(natives::Native::MergeFreeMemory)
     }
@@ -466,7 +455,6 @@ impl Debug {
     }
 
     /// Whether a byte of the source belongs to the standard library. Its modules are named like `std.list`, without the ending of a file.
-    #[doc(hidden)]
     pub fn is_library_at(&self, byte: u32) -> bool {
         let name = self.file_at(byte);
         name.starts_with("std.") && !name.ends_with(".pasc")

@@ -73,7 +73,6 @@ const FLOAT: u8 = 64;
 
 impl Number {
     /// An IEEE 754 number of 4 or 8 bytes.
-    #[doc(hidden)]
     pub fn float(size: u8, little_endian: bool) -> Number {
         Number {
             bytes: FLOAT + size,
@@ -82,14 +81,12 @@ impl Number {
         }
     }
 
-    #[doc(hidden)]
     #[inline]
     pub fn is_float(self) -> bool {
         self.bytes & FLOAT != 0
     }
 
     /// How many bytes it takes.
-    #[doc(hidden)]
     #[inline]
     pub fn size(self) -> u8 {
         self.bytes & !FLOAT

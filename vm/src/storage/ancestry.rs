@@ -6,10 +6,8 @@ use crate::program::Program;
 use std::collections::BTreeMap;
 
 /// The versions that a state has belonged to, and the migrations that have run on it.
-#[doc(hidden)]
 pub struct Ancestry(Lineage);
 
-#[doc(hidden)]
 impl Ancestry {
     pub fn of(schema: &Schema) -> Ancestry {
         Ancestry(schema.lineage())

@@ -37,7 +37,6 @@ pub enum Item {
     Entry(Value, Value),
 }
 
-#[doc(hidden)]
 impl Schema {
     pub fn parts(&self) -> Vec<Part> {
         let (mut parts, mut todo) = (Vec::new(), self.fields_of("", self.state, ROOT.into()));

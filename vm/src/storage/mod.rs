@@ -3,7 +3,6 @@
 //! Hosts own the files. Each lane restores its own copy, and the copies are compared before the process runs.
 
 mod ancestry;
-#[doc(hidden)]
 pub mod contents;
 pub(crate) mod convert;
 pub(crate) mod defragment;
@@ -14,7 +13,6 @@ pub(crate) mod redo;
 pub mod released;
 pub(crate) mod schema;
 pub(crate) mod snapshot;
-#[doc(hidden)]
 pub mod stream;
 pub(crate) mod takeover;
 pub mod upgrade;

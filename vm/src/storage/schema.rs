@@ -103,7 +103,6 @@ impl Schema {
     }
 }
 
-#[doc(hidden)]
 impl Schema {
     /// The types in the bytes, if they are those of a state.
     pub fn from_bytes(bytes: &[u8]) -> Option<Schema> {

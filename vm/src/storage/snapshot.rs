@@ -131,7 +131,6 @@ pub(crate) fn split_snapshot(bytes: &[u8]) -> Result<(&[u8], &[u8]), RecoveryErr
 }
 
 /// The value of a variable of the type `bytes`, if the state in a snapshot has one with this name. Does not check the CRC.
-#[doc(hidden)]
 pub fn bytes_variable<'s>(snapshot: &'s [u8], name: &str) -> Option<&'s [u8]> {
     let count = usize::try_from(word_at(snapshot, 16)?).ok()?;
     let data = snapshot.get(SNAPSHOT_HEADER..snapshot.len().checked_sub(CRC_BYTES)?)?;

@@ -3,12 +3,9 @@
 //! A [`Plan`] follows from the types and the lineage of the state, and from the new program. It says what becomes of each
 //! variable and which migrations run, or why the program cannot take the state over. `docs/operating/deploying-programs.md` has the rules.
 
-#[doc(hidden)]
 pub use super::ancestry::Ancestry;
-#[doc(hidden)]
 pub use super::lineage::is_own_variable;
 use super::lineage::{Lineage, Version, follows_released_rules};
-#[doc(hidden)]
 pub use super::losses::Loss;
 pub use super::schema::Schema;
 use crate::program::conversion::{Change, Comparison, Origin, Unknown, default_of};
@@ -19,7 +16,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 /// Ends a refusal to go back.
-#[doc(hidden)]
 pub const WAYS_BACK: &str = "restore a backup from before the upgrade, or accept that with `--force-rollback` (`force_rollback = true` in a cluster file). \
     Either can lose data; to keep all of it, correct the newer version and deploy that";
 
@@ -90,32 +86,27 @@ pub fn force_rollback(program: &mut Program) {
 }
 
 /// Makes a program use memory exactly as `f147907` did.
-#[doc(hidden)]
 pub fn keep_released_layout(program: &mut Program) {
     set_flag(program, Flag::ReleasedLayout);
 }
 
 /// Makes a program take a state over exactly as `7fa589d` did.
-#[doc(hidden)]
 pub fn keep_released_rules(program: &mut Program) {
     let digest = program.digest.unwrap_or(0);
     set_flag(program, Flag::ReleasedRules { digest });
 }
 
 /// For a service that has no data yet: makes its program keep only the variables of pasc itself.
-#[doc(hidden)]
 pub fn discard_data(program: &mut Program) {
     set_flag(program, Flag::NoData);
 }
 
-#[doc(hidden)]
 pub fn forces_rollback(program: &Program) -> bool {
     let mut flags = program.lifetime.flags();
     flags.any(|flag| matches!(flag, Flag::ForcesRollback { .. }))
 }
 
 /// The identity that a program would have without [`force_rollback`].
-#[doc(hidden)]
 pub fn unforced_identity(program: &Program) -> u64 {
     let mut unforced = program.clone();
     let dropped = &mut unforced.lifetime.dropped;
@@ -128,7 +119,6 @@ fn set_flag(program: &mut Program, flag: Flag) {
 }
 
 /// Adds a `drop` for each name. A program that has been damaged stays so.
-#[doc(hidden)]
 pub fn drop_variables(program: &mut Program, names: impl IntoIterator<Item = String>) {
     let before = program.lifetime.dropped.clone();
     program.lifetime.dropped.extend(names);
@@ -213,7 +203,6 @@ impl Plan {
     }
 
     /// Whether the program's migrations can run only after another version has been deployed.
-    #[doc(hidden)]
     pub fn needs_earlier_deploy(old: &Schema, program: &Program) -> bool {
         let planner = Planner {
             old,
@@ -227,19 +216,16 @@ impl Plan {
     }
 
     /// The migrations and handlers that run, in their order.
-    #[doc(hidden)]
     pub fn steps(&self) -> impl Iterator<Item = &Step> {
         self.runs.iter().map(|it| &it.step)
     }
 
     /// The variables and fields whose values are discarded.
-    #[doc(hidden)]
     pub fn losses(&self) -> &[Loss] {
         &self.losses
     }
 
     /// Lines for a log, once the plan has been carried out.
-    #[doc(hidden)]
     pub fn story(&self, program: &Program) -> Vec<String> {
         let passed = self
             .passed
@@ -257,7 +243,6 @@ impl Plan {
     }
 
     /// The program's invariants that read a variable which a step writes or takes.
-    #[doc(hidden)]
     pub fn invariants_at_risk(&self, program: &Program) -> Vec<HandlerId> {
         let taken = self.variables.iter().filter(|it| it.1 == Fate::HandedOver);
         let changed = self
@@ -276,13 +261,11 @@ impl Plan {
     }
 
     /// Whether the program is an earlier version of the state's own.
-    #[doc(hidden)]
     pub fn goes_back(&self) -> bool {
         self.goes_back
     }
 
     /// The old variables whose conversion fails for some values, such as a variant that the new type lacks.
-    #[doc(hidden)]
     pub fn uncertain<'s>(&self, old: &'s Schema) -> Vec<&'s str> {
         let taken = self
             .runs
@@ -313,7 +296,6 @@ pub(super) struct Planner<'p> {
 }
 
 /// Names for a sentence.
-#[doc(hidden)]
 pub fn listed(names: &[impl AsRef<str>]) -> String {
     match Vec::from_iter(names.iter().map(|it| format!("`{}`", it.as_ref()))) {
         quoted if quoted.is_empty() => "nothing".to_owned(),

@@ -13,7 +13,6 @@ use std::path::Path;
 impl Plan {
     /// Like [`Plan::setup`], but fails where a start would wait or fail. A port may be in use, because the server that the node
     /// will replace can still be running.
-    #[doc(hidden)]
     pub fn checked_setup(
         mut self,
         node: usize,
@@ -74,7 +73,6 @@ fn check_addresses(addresses: &[SocketAddr]) -> Result<(), Failed> {
 }
 
 /// Fails unless this user can write to a directory, or create it.
-#[doc(hidden)]
 pub fn check_writable(directory: &Path) -> Result<(), Failed> {
     let existing = directory
         .ancestors()

@@ -21,14 +21,12 @@ pub struct HttpPort {
 
 impl Plan {
     /// Checks `[http]` against the programs.
-    #[doc(hidden)]
     pub fn check_http(&self) -> Result<(), Failed> {
         let http = self.additions.http.as_ref();
         http.map_or(Ok(()), |http| self.served_kind(http).map(drop))
     }
 
     /// The HTTP port of a node, if it has one.
-    #[doc(hidden)]
     pub fn http_port(&self, node: usize) -> Result<Option<HttpPort>, Failed> {
         let Some(http) = &self.additions.http else {
             return Ok(None);

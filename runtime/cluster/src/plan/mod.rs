@@ -40,7 +40,6 @@ pub struct Plan {
     pub members: Members,
     secrets: Vec<Secret>,
     /// What the command has derived from other files, which a restart must not read again.
-    #[doc(hidden)]
     pub derived: Vec<u8>,
     /// Whether to wait until the node's own names lead to this machine.
     waits_for_names: bool,
@@ -70,7 +69,6 @@ impl Plan {
 
     /// A plan that only serves to ask running nodes. For the kinds in `placeholders`, `programs` does not hold the real program, so
     /// their parameters are neither checked nor passed on.
-    #[doc(hidden)]
     pub fn to_ask(
         path: &Path,
         config: Config,
@@ -90,7 +88,6 @@ impl Plan {
     }
 
     /// Whether [`Plan::programs`] holds the real program of this kind of process.
-    #[doc(hidden)]
     pub fn has_program(&self, kind: usize) -> bool {
         !self.placeholders.contains(&kind)
     }

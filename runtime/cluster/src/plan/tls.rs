@@ -22,7 +22,6 @@ impl Plan {
     }
 
     /// The same for a member that has joined since the cluster file was written.
-    #[doc(hidden)]
     pub fn endpoint_of_unlisted(&self, name: &str, place: &str) -> Result<Endpoint, String> {
         self.endpoint_of(0, name, place.to_owned(), resolve(place)?)
             .map_err(|failed| failed.text)

@@ -71,14 +71,12 @@ pub fn prepare(read: impl FnOnce() -> Result<Plan, Failed>) -> Result<Plan, Fail
 
 /// Hooks for logs and certificates send SIGHUP, and systemd takes an end by it for a clean stop. A server has nothing to do for it,
 /// because it follows its files by itself. Unlike a handler, ignoring also holds during `exec`.
-#[doc(hidden)]
 pub fn ignore_hangups() {
     // SAFETY: ignoring a signal runs no code, and fails only for an invalid signal.
     let _ = unsafe { nix::sys::signal::signal(Signal::SIGHUP, SigHandler::SigIgn) };
 }
 
 /// Whether this process has replaced itself, so that [`prepare`] reads nothing.
-#[doc(hidden)]
 pub fn is_under_way() -> bool {
     place_of_plan().is_some()
 }

@@ -1,5 +1,4 @@
 //! Compiles a program for `pasc-embed`, either in its macro or while the application runs. It is not a public interface.
-#![doc(hidden)]
 
 use pasc_lang::SourceFile;
 use std::path::{Path, PathBuf};

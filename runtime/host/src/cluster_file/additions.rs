@@ -31,46 +31,32 @@ pub struct DiskFaults {
     /// Whether each pause is a slow handler, so that the peers are told that the node is busy.
     pub slow_handlers: bool,
     /// A node is stopped cleanly or killed, and starts again.
-    #[doc(hidden)]
     pub restarts: Range<u32>,
     /// Some calls of a node's disk fail, once or for a while.
-    #[doc(hidden)]
     pub disk_errors: Range<u32>,
     /// A node's disk has little or no space for a while.
-    #[doc(hidden)]
     pub full_disks: Range<u32>,
     /// A node gets little or no more memory for a while.
-    #[doc(hidden)]
     pub memory_shortages: Range<u32>,
     /// A node is killed or loses power between two calls of its disk, often during a start.
-    #[doc(hidden)]
     pub interruptions: Range<u32>,
     /// A server runs for a while with a cluster file that lists no other server, sometimes on an empty disk.
-    #[doc(hidden)]
     pub stale_files: Range<u32>,
     /// What else that file has: parameters by the name of their process.
-    #[doc(hidden)]
     pub stale_params: BTreeMap<String, BTreeMap<String, toml::Value>>,
     /// An operator gives every server an empty disk, each as soon as the one before is ready.
-    #[doc(hidden)]
     pub replacements: Range<u32>,
     /// An operator sends a server `Leave`, and takes its disk once no copy is missing.
-    #[doc(hidden)]
     pub leaves: Range<u32>,
     /// A server loses its disk. An operator sends another one `Remove`, and then starts the first again.
-    #[doc(hidden)]
     pub removals: Range<u32>,
     /// An operator restarts the servers in turn, with `changed_params` or, the next time, without them.
-    #[doc(hidden)]
     pub param_changes: Range<u32>,
     /// Parameters by the name of their process.
-    #[doc(hidden)]
     pub changed_params: BTreeMap<String, BTreeMap<String, toml::Value>>,
     /// Whether the clients get no answers during replacements and removals.
-    #[doc(hidden)]
     pub drain: bool,
     /// A variable, as `PROCESS.VARIABLE`, that must be equal on all servers before the first is replaced.
-    #[doc(hidden)]
     pub drain_until_equal: Option<String>,
 }
 

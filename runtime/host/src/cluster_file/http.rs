@@ -41,11 +41,9 @@ pub struct Http {
 
 impl Http {
     /// The keys whose values are paths.
-    #[doc(hidden)]
     pub const PATHS: [&str; 4] = ["certificate", "key", "authority", "tokens"];
 
     /// The keys that it shares with a `[[port]]`.
-    #[doc(hidden)]
     pub fn port(&self) -> Port {
         Port {
             listen: self.listen.clone(),

@@ -9,7 +9,6 @@ mod joined;
 mod limits;
 pub mod merge;
 mod range;
-#[doc(hidden)]
 pub mod schema;
 mod tls;
 

@@ -14,7 +14,6 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::io::{self, ErrorKind, Read, Write};
 
-#[doc(hidden)]
 pub const MAGIC: [u8; 4] = *b"PSCK";
 const VERSION: u32 = 1;
 const MAX_ITEM_BYTES: u32 = 1 << 20;
@@ -147,7 +146,6 @@ pub fn damaged() -> io::Error {
 }
 
 /// Whether an error comes from [`damaged`].
-#[doc(hidden)]
 pub fn is_damaged(error: &io::Error) -> bool {
     error.get_ref().is_some_and(|it| it.is::<WrongBytes>())
 }

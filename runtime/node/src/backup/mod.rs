@@ -7,5 +7,4 @@ mod server;
 pub use offline::{Lineage, Offline, saved_node};
 pub(crate) use server::BackupServer;
 pub use server::TARGET;
-#[doc(hidden)]
 pub use server::{IDENTITY_TARGET, write_offer};

@@ -36,7 +36,6 @@ impl Default for Offline {
     }
 }
 
-#[doc(hidden)]
 impl From<recovery::Offline> for Offline {
     fn from(processes: recovery::Offline) -> Offline {
         Offline(processes)

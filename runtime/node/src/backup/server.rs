@@ -21,7 +21,6 @@ use std::time::{Duration, Instant};
 pub const TARGET: &str = "pasc:backup";
 
 /// The target that tells a restore which cluster the node runs in. It needs no certificate, because members often lack the administrator's.
-#[doc(hidden)]
 pub const IDENTITY_TARGET: &str = "pasc:identity";
 
 const RETRY: Duration = Duration::from_millis(50);

@@ -59,7 +59,6 @@ impl CallReceipt {
 
 impl Node {
     /// Drops the node. Once this returns, the same application can open the directory again.
-    #[doc(hidden)]
     pub fn close(self) {
         let core = {
             let parts = self;

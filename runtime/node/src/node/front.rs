@@ -79,7 +79,6 @@ impl Inlet {
 }
 
 /// What a node needs to know about a thread that serves its clients.
-#[doc(hidden)]
 pub trait FrontHealth: Send {
     /// Why it cannot serve.
     fn problem(&self) -> Option<String>;
@@ -116,7 +115,6 @@ impl Front {
 
 impl Node {
     /// Passes the frames for an address to `deliver`, once in each turn. It runs on the loop, so it must not block.
-    #[doc(hidden)]
     pub fn attach(
         &mut self,
         address: &str,
@@ -140,7 +138,6 @@ impl Node {
     }
 
     /// Lets the attached thread take part in `/ready` and in stopping.
-    #[doc(hidden)]
     pub fn attend(&mut self, health: Box<dyn FrontHealth>) {
         if let Some(front) = &mut self.sockets.front {
             front.health = Some(health);
@@ -152,7 +149,6 @@ impl Node {
     }
 
     /// The credentials for a port of that thread. The error is a sentence.
-    #[doc(hidden)]
     #[cfg(feature = "tls")]
     pub fn server_tls(&self, tls: PortTls) -> Result<ServerTls, String> {
         ServerTls::start(tls, &self.log)

@@ -22,7 +22,6 @@ pub fn check_tls(node: &str, extras: &Extras) -> Result<Vec<String>, String> {
 }
 
 /// Only fails if the node could not load its files, or those of its `http` port.
-#[doc(hidden)]
 pub fn check_tls_loads(node: &str, extras: &Extras, http: Option<&PortTls>) -> Result<(), String> {
     all_files(node, extras, http)
         .try_for_each(|(files, usage)| Credentials::load(files, usage).map(drop))

@@ -84,7 +84,6 @@ pub fn is_panic_fatal() -> bool {
 }
 
 /// Does work whose panic is no reason to restart the node.
-#[doc(hidden)]
 pub fn catch_panic<T>(work: impl FnOnce() -> T) -> thread::Result<T> {
     with_own(|own| own.catches_panic.store(true, Relaxed));
     let result = catch_unwind(AssertUnwindSafe(work));

@@ -1,6 +1,5 @@
 //! The first stage of reading: from a file or pipe to the bytes that a reader looks at.
 
 pub(crate) mod ahead;
-#[doc(hidden)]
 pub mod intake;
 pub(crate) mod window;

@@ -24,7 +24,6 @@ pub(crate) mod read;
 pub use crate::notation::parse::parse;
 pub use crate::notation::write::{Style, hex, is_decimal, quote, write, write_as, write_body};
 pub use crate::notation::{describe, unhex};
-#[doc(hidden)]
 pub use crate::spelling::dates::is_date;
 pub use read::{
     encode_open_request, encode_request, read, read_request, read_stored, read_text,

@@ -27,7 +27,6 @@ pub fn read_with_defaults(
 }
 
 /// Like [`read_with_defaults`], but an integer may also be a string, because JavaScript rounds large numbers.
-#[doc(hidden)]
 pub fn read_request(
     program: &Program,
     ty: TypeId,
@@ -38,7 +37,6 @@ pub fn read_request(
 }
 
 /// Like [`read_request`], for a value of a state, in which maps and sets keep their order.
-#[doc(hidden)]
 pub fn read_stored(
     types: &TypeTable,
     defaults: &[FieldDefault],
@@ -55,13 +53,11 @@ pub fn read_stored(
 }
 
 /// Like [`read_request`], from the text of an HTTP body straight to the bytes of a message.
-#[doc(hidden)]
 pub fn encode_request(program: &Program, ty: TypeId, text: &str) -> Result<Vec<u8>, String> {
     encode_text(program, Origin::Request, ty, text, "body")
 }
 
 /// Like [`read_with_defaults`], from text. A `Decimal` then keeps all its digits.
-#[doc(hidden)]
 pub fn read_text(program: &Program, ty: TypeId, text: &str, place: &str) -> Result<Value, String> {
     decode(
         &program.types,
@@ -106,7 +102,6 @@ fn encode_text(
 }
 
 /// Like [`encode_request`], for a message that is marked as `open`.
-#[doc(hidden)]
 pub fn encode_open_request(program: &Program, ty: TypeId, text: &str) -> Result<Vec<u8>, String> {
     encode_open(program, &Rules::of_request(program), ty, text)
 }

@@ -451,7 +451,6 @@ pub(crate) fn object_of(json: Json, text: Option<&[u8]>) -> Result<Object<'_>, S
 }
 
 /// Whether a file starts with a line of a trace, and not with another system's record.
-#[doc(hidden)]
 pub fn is_trace(path: &std::path::Path) -> bool {
     let first = std::fs::File::open(path).ok().and_then(|file| {
         crate::Objects::new("")
@@ -464,7 +463,6 @@ pub fn is_trace(path: &std::path::Path) -> bool {
 }
 
 /// Whether an object has all the keys that a line of a trace needs, and no unknown one.
-#[doc(hidden)]
 pub fn is_input(line: &Map<String, Json>) -> bool {
     let fits = |needed: &[&str], known: &[&str]| {
         needed.iter().all(|key| line.contains_key(*key))

@@ -8,7 +8,6 @@ use crate::spelling::dates::{self, is_date};
 use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
 use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
-#[doc(hidden)]
 pub use pasc_vm::program::decimal::is_decimal;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Type, TypeId, TypeTable};
@@ -25,7 +24,6 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
 const MAX_EXACT_INTEGER: u64 = (1 << 53) - 1;
 
 /// How to write the values that other tools would change.
-#[doc(hidden)]
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Style {
     Plain,
@@ -76,7 +74,6 @@ impl Style {
 }
 
 /// Like [`write()`], in any style.
-#[doc(hidden)]
 pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
     let mut bytes = Vec::new();
     push_value(value, &mut bytes);
@@ -102,7 +99,6 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
 }
 
 /// Appends the JSON of a message's body. If the bytes are no value of this type, the result is `None`, and `out` is incomplete.
-#[doc(hidden)]
 pub fn write_body(
     style: Style,
     types: &TypeTable,

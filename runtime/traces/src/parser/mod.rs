@@ -49,7 +49,6 @@ impl Form {
 }
 
 /// The files to read, at least one, and how to read them.
-#[doc(hidden)]
 #[derive(Clone)]
 pub struct Files {
     pub paths: VecDeque<PathBuf>,
@@ -75,7 +74,6 @@ impl Files {
 }
 
 /// What a reader has detected, skipped or filled in.
-#[doc(hidden)]
 #[derive(Default)]
 pub struct Remarks {
     /// Notes and warnings for people, including the doubts that nobody has taken.
@@ -87,7 +85,6 @@ pub struct Remarks {
 }
 
 /// What a parser has found next.
-#[doc(hidden)]
 #[derive(PartialEq, Eq)]
 pub enum Step<R = Record> {
     /// An input, after the number of its process.
@@ -109,7 +106,6 @@ impl Step<()> {
 }
 
 /// Parses a trace of one process or of several.
-#[doc(hidden)]
 pub struct Parser<'p> {
     /// The files after the present one.
     files: Files,

@@ -13,7 +13,6 @@ pub(crate) mod fields;
 mod footer;
 mod header;
 mod lines;
-#[doc(hidden)]
 pub(crate) mod members;
 pub(crate) mod objects;
 mod quotes;

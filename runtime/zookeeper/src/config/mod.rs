@@ -48,7 +48,6 @@ impl Directories {
     }
 
     /// The file that says whether ZooKeeper or pasc has the current data.
-    #[doc(hidden)]
     pub fn note(&self) -> PathBuf {
         self.data.join(NOTE)
     }
@@ -81,7 +80,6 @@ impl ZooCfg {
     }
 
     /// The same, but a single `server.N` line describes an ensemble of one instead of a standalone server.
-    #[doc(hidden)]
     pub fn read_as_member(path: &Path, has_certificates: bool) -> Result<ZooCfg, Failed> {
         ZooCfg::read_with(path, has_certificates, 1)
     }
@@ -136,13 +134,11 @@ impl ZooCfg {
     }
 
     /// Whether the file names a single server, but says that it must not be standalone.
-    #[doc(hidden)]
     pub fn expects_to_grow(&self) -> bool {
         self.expects_to_grow
     }
 
     /// Whether this is the only participant, but there are observers.
-    #[doc(hidden)]
     pub fn votes_alone(&self) -> bool {
         self.ensemble.as_ref().is_some_and(|it| {
             it.members.len() > 1 && it.voters().count() == 1 && !it.own().is_observer

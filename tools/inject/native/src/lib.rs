@@ -33,13 +33,10 @@ mod campaign;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod child;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#[doc(hidden)]
 pub mod command;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#[doc(hidden)]
 pub mod host;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-#[doc(hidden)]
 pub mod simulated;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod tracer;

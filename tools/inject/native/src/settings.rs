@@ -12,7 +12,6 @@ pub const INTERPRETER: &str = "interpreter";
 pub(crate) const NEARBY: &str = "nearby";
 
 /// How the process runs, beyond its [`Settings`].
-#[doc(hidden)]
 #[derive(Clone, Copy, Default)]
 pub struct Setup<'w> {
     /// The process repairs, and meets the old damage of this workload.

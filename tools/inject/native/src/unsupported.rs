@@ -46,7 +46,6 @@ pub fn replay_with_repair(
     Err(NativeError::Unsupported)
 }
 
-#[doc(hidden)]
 pub fn run_in(
     _: &Target,
     _: &Settings,
@@ -56,7 +55,6 @@ pub fn run_in(
     Err(NativeError::Unsupported)
 }
 
-#[doc(hidden)]
 pub fn replay_in(_: &Target, _: &Settings, _: Setup, _: &str) -> Result<Replayed, NativeError> {
     Err(NativeError::Unsupported)
 }

@@ -9,6 +9,5 @@ pub(crate) mod numbers;
 pub(crate) mod outcome;
 pub(crate) mod outputs;
 pub mod resume;
-#[doc(hidden)]
 pub mod watch;
 pub mod workers;

@@ -45,7 +45,6 @@ pub fn read_inputs(
 }
 
 impl WorkloadInput {
-    #[doc(hidden)]
     pub fn of_record(record: Record) -> WorkloadInput {
         WorkloadInput {
             ordinal: record.ordinal,

@@ -31,13 +31,11 @@ pub fn keep_debug() {
 static HIDES_WARNINGS: AtomicBool = AtomicBool::new(false);
 
 /// Programs that are compiled from now on do not show their warnings.
-#[doc(hidden)]
 pub fn hide_warnings() {
     HIDES_WARNINGS.store(true, Ordering::Relaxed);
 }
 
 /// The program as a server runs it, whether or not this command prints the values of `debug`.
-#[doc(hidden)]
 pub fn without_debug(path: &Path) -> Result<Program, Failed> {
     match load(path)? {
         Loaded::Source(source) => {

@@ -34,7 +34,6 @@ pub fn run(
 }
 
 /// Like [`run`]. An observer sees only the first mode.
-#[doc(hidden)]
 pub fn run_script(
     program: &Program,
     test: &Script,
@@ -61,7 +60,6 @@ pub fn run_script(
 
 /// Runs a test, and compares each step that it reaches with the unoptimised build. The error is a difference between the
 /// builds; whether the test itself passes does not matter.
-#[doc(hidden)]
 pub fn compare(
     builds: Builds,
     test: &Script,

@@ -31,7 +31,6 @@ pub fn convert(
 }
 
 /// Like [`convert`], for any files that a run can read.
-#[doc(hidden)]
 pub fn convert_files(
     whose: Whose,
     reading: &Reading,

@@ -13,5 +13,4 @@ pub use convert::convert;
 pub use generate::Generator;
 pub use shrink::Shrinker;
 pub use verify::verify;
-#[doc(hidden)]
 pub use {convert::convert_files, shrink::Reduction, verify::verify_files};

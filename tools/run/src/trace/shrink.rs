@@ -63,7 +63,6 @@ impl Shrinker<'_> {
 }
 
 /// Like [`Shrinker`], for any run whose records all go to its first process.
-#[doc(hidden)]
 pub struct Reduction<'a> {
     pub plan: &'a Plan,
     pub attempts: u64,

@@ -45,7 +45,6 @@ pub fn verify(whose: Whose, trace: &Path, json: bool) -> Result<Code, Failed> {
 }
 
 /// Like [`verify`], for any files that a run can read.
-#[doc(hidden)]
 pub fn verify_files(whose: Whose, reading: &Reading, json: bool) -> Result<Code, Failed> {
     let mut reader = Records::open(reading, whose)?;
     let mut findings = Findings {

@@ -8,7 +8,6 @@ mod service;
 mod text;
 
 pub use html::html;
-#[doc(hidden)]
 pub use service::without_internals;
 pub use text::text;
 

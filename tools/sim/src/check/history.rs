@@ -126,7 +126,6 @@ pub struct Violation {
 
 impl Violation {
     /// All that [`Violation::name`] can return.
-    #[doc(hidden)]
     pub fn names() -> impl Iterator<Item = &'static str> {
         use Wrong::*;
         let all = [

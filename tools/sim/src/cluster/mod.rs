@@ -201,7 +201,6 @@ pub struct Cluster {
     /// The nodes that may crash or be cut off.
     pub at_risk: Vec<usize>,
     /// Present if an operator runs it as a service, in place of clients and planned faults.
-    #[doc(hidden)]
     pub service: Option<Service>,
     pub(crate) clients: Option<ClientsOf>,
     pub(crate) leader: Option<LeaderOf>,

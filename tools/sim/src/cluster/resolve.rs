@@ -24,7 +24,6 @@ impl Cluster {
     }
 
     /// Makes it the cluster of a service, whose leader is the Paxos server that proposes. The error is a sentence.
-    #[doc(hidden)]
     pub fn serve(&mut self, service: Service) -> Result<(), String> {
         let is_server =
             |kind: &KindOf| !kind.is_replicated && replica_of_server(&kind.name).is_some();

@@ -247,7 +247,6 @@ impl Schedule {
 
     /// Whether a cluster file can ask for all numbers; those of a replay file may be anything. The error is
     /// a sentence.
-    #[doc(hidden)]
     pub fn check_numbers(&self) -> Result<(), String> {
         if let Some(clock) = self.clocks.iter().find(|clock| !clock.can_be()) {
             return Err(format!(

@@ -106,7 +106,6 @@ impl<'c> Worker<'c> {
     }
 
     /// Like [`Worker::run`], with another story than that of the seed.
-    #[doc(hidden)]
     pub fn run_story(
         &mut self,
         schedule: &Schedule,

@@ -161,7 +161,6 @@ impl TypeTable {
     }
 
     /// Whether a type is valid, and neither too wide nor too deep.
-    #[doc(hidden)]
     pub fn can_lay_out(&self, ty: &Type) -> bool {
         self.layout_of(ty).is_ok()
     }

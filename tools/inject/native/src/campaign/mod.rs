@@ -69,7 +69,6 @@ pub fn run_with_repair(
     )
 }
 
-#[doc(hidden)]
 pub fn run_in(
     target: &Target,
     settings: &Settings,

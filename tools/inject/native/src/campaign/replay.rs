@@ -44,7 +44,6 @@ pub fn replay_with_repair(
     )
 }
 
-#[doc(hidden)]
 pub fn replay_in(
     target: &Target,
     settings: &Settings,
