@@ -45,13 +45,12 @@ pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
 pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
 pub use syntax::dump_tokens;
-pub use syntax::released::FROM_MIGRATION;
-pub use syntax::released::{Parsed, ast, dump_tree, parse};
+pub use testing::FROM_MIGRATION;
 pub use typed::MAX_REGISTERS;
 
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;
 
-/// The compiler's own syntax tree, for pasc's tools. Unlike [`ast`], it changes with the language.
+/// The syntax tree, for pasc's tools.
 pub mod tree {
     pub use crate::syntax::ast::*;
     pub use crate::syntax::{Parsed, parse};

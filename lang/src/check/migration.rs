@@ -10,7 +10,7 @@ use super::startup::{Checked, Migration, OLD, combined};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::syntax::released::FROM_MIGRATION;
+use crate::testing::FROM_MIGRATION;
 use crate::typed::*;
 
 const LAST_NUMBER: u64 = 9_999;

@@ -14,7 +14,6 @@ pub(crate) mod literals;
 mod parser;
 mod quoted;
 mod recovery;
-pub(crate) mod released;
 mod token;
 mod tuples;
 

@@ -1,7 +1,7 @@
 //! The examples: each stage of the compiler as a snapshot, and their tests on the
 //! machine in every mode.
 
-use pasc_lang::{dump_tokens, dump_tree, parse};
+use pasc_lang::dump_tokens;
 use pasc_vm::disassemble::disassemble;
 
 use crate::runner::run;
@@ -24,15 +24,6 @@ const MORE: [&str; 6] = [
 fn tokens_of_the_examples() {
     for name in EXAMPLES {
         insta::assert_snapshot!(format!("tokens_{name}"), dump_tokens(&example(name)));
-    }
-}
-
-#[test]
-fn trees_of_the_examples() {
-    for name in EXAMPLES {
-        let parsed = parse(&example(name));
-        assert!(parsed.diagnostics.is_empty());
-        insta::assert_snapshot!(format!("tree_{name}"), dump_tree(&parsed.program));
     }
 }
 

@@ -1,6 +1,6 @@
 //! Every limit of the compiler, on both sides.
 
-use pasc_lang::ast::MAX_TREE_DEPTH;
+use pasc_lang::tree::MAX_TREE_DEPTH;
 use pasc_lang::{MAX_DECLARATIONS, MAX_FIELDS, MAX_REGISTERS, MAX_SOURCE_BYTES, SourceFile};
 
 use crate::support::diagnostics;

@@ -1,7 +1,7 @@
 //! The compiler's syntax tree: names as they were written, a span on everything, no types.
 //!
 //! Every node that can hold others of its kind knows its height. The parser keeps that below [`MAX_TREE_DEPTH`], so later stages
-//! may recurse. This tree grows with the language; `released/` derives the tree of the public API from it.
+//! may recurse.
 
 mod code;
 mod declarations;
