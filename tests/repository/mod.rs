@@ -205,13 +205,8 @@ fn every_example_has_all_its_files() {
             index.contains(&format!("\n| [{name}](")),
             "examples/README.md does not list {name}"
         );
-        let is_server = root().join("servers").join(&name).exists();
-        let own = if is_server {
-            ["trace.jsonl", "expected.jsonl"]
-        } else {
-            ["pasc.toml", &format!("{name}.pasc.listing")]
-        };
-        for file in [&format!("{name}.pasc"), "README.md", own[0], own[1]] {
+        let (program, listing) = (format!("{name}.pasc"), format!("{name}.pasc.listing"));
+        for file in [&program, "README.md", "pasc.toml", &listing] {
             assert!(
                 folder.join(file).is_file(),
                 "examples/{name}/{file} is missing"

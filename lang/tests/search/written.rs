@@ -21,9 +21,7 @@ fn root() -> PathBuf {
 fn files(folder: &Path, ending: &str) -> Vec<PathBuf> {
     let entries = std::fs::read_dir(folder).unwrap();
     let mut paths: Vec<PathBuf> = entries.map(|it| it.unwrap().path()).collect();
-    // The folders of the servers in `examples/` hold only links, or text files that stand for links.
-    let mirrors = ["examples/paxos", "examples/simplekv", "examples/zookeeper"];
-    paths.retain(|path| !path.is_symlink() && !mirrors.iter().any(|mirror| path.ends_with(mirror)));
+    paths.retain(|path| !path.is_symlink());
     paths.sort();
     let found = paths.into_iter().flat_map(|path| match path.is_dir() {
         true => files(&path, ending),

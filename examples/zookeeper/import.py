@@ -1,1 +1,0 @@
-../../servers/zookeeper/import.py
