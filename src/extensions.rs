@@ -2,7 +2,7 @@
 
 #[cfg(feature = "lua")]
 pub(crate) fn register() {
-    pasc_lua::register();
+    pasc_simplekv::lua::register();
 }
 
 /// SimpleKV also runs without Lua, and then refuses scripts.

@@ -7,6 +7,8 @@ mod extensions;
 #[cfg(feature = "inject")]
 mod inject;
 mod load;
+#[cfg(feature = "lsp")]
+mod lsp;
 mod manual;
 mod node;
 mod run;
@@ -26,7 +28,7 @@ use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::RunArgs;
 use pasc_run::commands;
-use pasc_snapshots::listing::Extension;
+use pasc_run::snapshots::listing::Extension;
 use std::process::ExitCode;
 
 /// The commands that a build can leave out, with their Cargo features.
@@ -66,7 +68,7 @@ enum Command {
     Disasm(commands::disasm::DisasmArgs),
     /// Run the language server for an editor, on stdin and stdout
     #[cfg(feature = "lsp")]
-    Lsp(source::lsp::LspArgs),
+    Lsp(lsp::command::LspArgs),
     Test(commands::test::TestArgs),
     /// Generate inputs until an invariant breaks, and print them as a test
     Explore(run::explore::ExploreArgs),
@@ -93,7 +95,7 @@ enum Command {
     Serve(node::serve::ServeArgs),
     /// Show in your terminal what a flipped bit does to servers with and without protection
     #[cfg(feature = "demo")]
-    Demo(demo::DemoArgs),
+    Demo(demo::command::DemoArgs),
     /// Run all nodes of a cluster on this machine
     Up(node::up::UpArgs),
     /// Run one node of a cluster as a real server, with sockets and a log on disk
@@ -137,8 +139,8 @@ fn main() -> ExitCode {
     pasc_run::load::builtin::register(&load::builtin::Embedded);
     // The process under test of `pasc inject --level native` is this same executable.
     #[cfg(feature = "inject")]
-    if std::env::args_os().nth(1).as_deref() == Some(pasc_inject_native::PROCESS.as_ref()) {
-        return pasc_inject_native::serve();
+    if std::env::args_os().nth(1).as_deref() == Some(pasc_inject::native::PROCESS.as_ref()) {
+        return pasc_inject::native::serve();
     }
     let ended = match parse() {
         Ok((Cli { command, global }, matches)) => {
@@ -197,7 +199,7 @@ fn refuse(error: &clap::Error) -> Result<Code, Failed> {
 fn dispatch(command: &Command) -> Result<Code, Failed> {
     match command {
         #[cfg(feature = "demo")]
-        Command::Demo(args) => demo::demo(args),
+        Command::Demo(args) => demo::command::demo(args),
         Command::Serve(args) => node::serve::serve(args),
         Command::New(args) => commands::new::new(args),
         Command::Check(args) => source::check::check(args),
@@ -217,7 +219,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Explain(args) => commands::explain::explain(args),
         Command::Fmt(args) => commands::fmt::fmt(args),
         #[cfg(feature = "lsp")]
-        Command::Lsp(_) => source::lsp::lsp(),
+        Command::Lsp(_) => lsp::command::lsp(),
         Command::Build(args) => source::build::build(args),
         #[cfg(feature = "inject")]
         Command::Inject(args) => inject::inject(args),

@@ -1,6 +1,6 @@
 name: Release
 
-# A tag such as v0.1.4 publishes the packages and the site. A run that is started by hand only builds them.
+# A tag such as v0.2.0 publishes the packages and the site. A run that is started by hand only builds them.
 on:
   push:
     tags: ["v[0-9]*"]

@@ -5,7 +5,7 @@ use crate::cli::inject::InjectArgs;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Shared;
 use pasc_console::report::say;
-use pasc_inject_native::attach::{Event, Outcome, Place, Report, Settings, run};
+use pasc_inject::native::attach::{Event, Outcome, Place, Report, Settings, run};
 use pasc_load::Load;
 use serde_json::{Map, Value, json};
 

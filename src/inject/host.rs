@@ -8,7 +8,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, quoted, say};
 use pasc_inject::ModeName;
-use pasc_inject_native::host::{self, Fault, Outcome, Report, Run, Settings, Target};
+use pasc_inject::native::host::{self, Fault, Outcome, Report, Run, Settings, Target};
 use serde_json::{Map, Value, json};
 use std::time::Instant;
 

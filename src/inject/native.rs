@@ -7,10 +7,10 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, say};
-use pasc_inject::{ModeName, Outcome, Workload, WorkloadInput, grouped};
-use pasc_inject_native::{
+use pasc_inject::native::{
     NativeError, Only, Part, Preset, Progress, Report, Settings, Setup, Target,
 };
+use pasc_inject::{ModeName, Outcome, Workload, WorkloadInput, grouped};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -97,7 +97,8 @@ fn campaign(target: &Target, settings: &Settings, setup: Setup) -> Result<Vec<Re
             }
         });
     };
-    let reports = pasc_inject_native::run_in(target, settings, setup, &progress).map_err(failed)?;
+    let reports =
+        pasc_inject::native::run_in(target, settings, setup, &progress).map_err(failed)?;
     for report in &reports {
         let rate = match report.faults_per_second {
             Some(rate) => format!("{rate:.0} a second"),
@@ -203,7 +204,8 @@ pub(super) fn failed(error: NativeError) -> Failed {
 
 /// Injects one fault; whether it was silent.
 fn replay(target: &Target, settings: &Settings, setup: Setup, fault: &str) -> Result<bool, Failed> {
-    let replayed = pasc_inject_native::replay_in(target, settings, setup, fault).map_err(failed)?;
+    let replayed =
+        pasc_inject::native::replay_in(target, settings, setup, fault).map_err(failed)?;
     let is_silent = say_outcome(settings.mode.label(), replayed.outcome);
     replayed.story.iter().for_each(say);
     Ok(is_silent)

@@ -3,7 +3,7 @@
 
 use crate::cli::inject::{InjectArgs, Level};
 use pasc_console::exit::Failed;
-use pasc_inject_native::Preset;
+use pasc_inject::native::Preset;
 
 /// What is done, as far as it decides which options mean something.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -6,6 +6,8 @@ use super::{Build, compiled, directory, runnable, service, unoptimised};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
+use pasc_core::service::addresses::gateway_of;
+use pasc_core::service::module;
 use pasc_host::cluster_file::merge::{merge, set};
 use pasc_host::cluster_file::schema::{self, DIRECTORY_PER_FILE, EXTENDS, REPLICATED};
 use pasc_host::cluster_file::{Additions, Config, Tls};
@@ -13,8 +15,6 @@ use pasc_host::config::Kind;
 use pasc_host::members::Members;
 use pasc_lang::SourceFile;
 use pasc_run::load::builtin::is_builtin;
-use pasc_service::addresses::gateway_of;
-use pasc_service::module;
 use pasc_traces::bounded;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
@@ -194,7 +194,7 @@ fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, F
     // A setting can also name a process that exists only once the replicated ones are expanded.
     let mut later = settings.to_vec();
     later.retain(|assignment| set(&mut table, assignment).is_err());
-    let replicated = pasc_service::cluster_file::expand(&mut table)
+    let replicated = pasc_core::service::cluster_file::expand(&mut table)
         .map_err(|error| Failed::in_file(path, error))?;
     for assignment in later {
         set(&mut table, &assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;

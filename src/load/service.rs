@@ -3,10 +3,10 @@
 use super::builtin;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
+use pasc_core::service::module;
 use pasc_host::guard::both;
 use pasc_lang::SourceFile;
 use pasc_run::load::{self, Build, Loaded};
-use pasc_service::module;
 use pasc_vm::Program;
 use std::path::Path;
 
@@ -32,7 +32,7 @@ pub(crate) fn build_both(
 ) -> Result<(Program, Program), Failed> {
     let (ordinary, _) = load::compiled(path, source.clone(), build, shows_warnings)?;
     let refusals = Vec::from_iter(
-        pasc_service::refusals(&ordinary)
+        pasc_core::service::refusals(&ordinary)
             .iter()
             .map(ToString::to_string),
     );

@@ -183,7 +183,7 @@ fn measure_server(args: &BenchArgs, load: &Load, pace: Pace) -> Result<Measured,
 
 #[cfg(feature = "sim")]
 fn measure_cluster(args: &BenchArgs, file: &Path, pace: Pace) -> Result<Measured, Failed> {
-    use pasc_load::cluster::{Error, measure};
+    use pasc_sim::measure::{Error, measure};
     let (mut config, additions, programs) = crate::load::cluster::load(file, &args.set)?;
     let plan = pasc_cluster::Plan::new(file, config.clone(), programs.clone())?;
     // Only the simulator injects faults, and these may name nodes that `--set` has removed.

@@ -4,7 +4,7 @@ use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_console::report::count;
-use pasc_redis::Server;
+use pasc_simplekv::transfer::Server;
 
 const EXAMPLES: &str = "\
 Examples:
@@ -57,7 +57,7 @@ pub(crate) fn simplekv(args: &SimplekvArgs) -> Result<Code, Failed> {
             false => "for an export, `--source` must be SimpleKV and `--target` must be Redis",
         }));
     }
-    let outcome = pasc_redis::copy(&mut sources, &mut target, copy.replace)?;
+    let outcome = pasc_simplekv::transfer::copy(&mut sources, &mut target, copy.replace)?;
     print(format!(
         "copied and verified {}\n",
         count(outcome.verified, "key")

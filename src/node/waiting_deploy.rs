@@ -1,6 +1,6 @@
 //! Says which members keep a deploy waiting, from what their nodes report.
 
-use pasc_service::OFFER_ID;
+use pasc_core::service::OFFER_ID;
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -3,7 +3,7 @@
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{print, whole_file};
-use pasc_profile::{By, Profile};
+use pasc_inject::profile::{By, Profile};
 use pasc_run::cli::PROGRAM;
 use pasc_run::cli::mode::{self, ModeName};
 use pasc_run::cli::run::{ReplayArgs, Studied};

@@ -21,7 +21,7 @@ pub(super) fn calls(
     params.retain(|(name, _)| program.params.iter().any(|it| it.name == *name));
     let subject = subject(path, Some(own), &params)?;
     let scope = Scope {
-        messages: pasc_service::routes(program),
+        messages: pasc_core::service::routes(program),
         senders: Vec::new(),
         pauses: false,
         seed: 0,

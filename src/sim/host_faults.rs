@@ -48,7 +48,7 @@ mod campaign {
     use crate::sim::{SimArgs, processors, report};
     use pasc_console::progress::Shared;
     use pasc_console::report::{count_grouped, grouped, say};
-    use pasc_inject_native::simulated::{self, Effect, Fault, Finding, Plan, Verdict};
+    use pasc_inject::native::simulated::{self, Effect, Fault, Finding, Plan, Verdict};
     use pasc_sim::{Schedule, Worker, Wrong};
     use std::collections::BTreeMap;
     use std::ops::ControlFlow;

@@ -355,7 +355,7 @@ fn extended(source: &SourceFile, addition: &str) -> SourceFile {
 /// The calls in a trace, and the number of its other inputs, such as timers.
 fn read_calls(trace: &Path, program: &Program, own: &str) -> Result<(Vec<Vec<u8>>, usize), Failed> {
     let mut reader = Reader::open(trace, Whose { program, own })?.kept_in_memory();
-    let (routes, mut calls, mut others) = (pasc_service::routes(program), Vec::new(), 0);
+    let (routes, mut calls, mut others) = (pasc_core::service::routes(program), Vec::new(), 0);
     let is_call = |frame: Frame| {
         !frame.sender.starts_with('#')
             && program

@@ -2,6 +2,4 @@
 
 pub(crate) mod build;
 pub(crate) mod check;
-#[cfg(feature = "lsp")]
-pub(crate) mod lsp;
 mod upgrade;

@@ -5,8 +5,8 @@ use pasc_console::report::record;
 use pasc_console::review::Review;
 use pasc_run::cli::run::SavedTrace;
 use pasc_run::commands::listing::review_one;
-use pasc_snapshots::expected::Format;
-use pasc_snapshots::listing::{self, Extension};
+use pasc_run::snapshots::expected::Format;
+use pasc_run::snapshots::listing::{self, Extension};
 use std::path::{MAIN_SEPARATOR, Path};
 
 /// Compares the bytecode of a program with its listing; with `PASC_ACCEPT=1` in the environment the listing is written instead. The error

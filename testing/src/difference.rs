@@ -1,6 +1,6 @@
 //! Differences between two texts, line by line, for people.
 
-use pasc_snapshots::{difference, sides};
+use pasc_run::snapshots::{difference, sides};
 
 /// Two texts that are compared line by line as they come.
 #[derive(Default)]

@@ -1,7 +1,7 @@
 //! Compares outputs with a file, for a test that runs the program itself.
 
-use pasc_snapshots::difference::Style;
-use pasc_snapshots::expected::{Loose, Source};
+use pasc_run::snapshots::difference::Style;
+use pasc_run::snapshots::expected::{Loose, Source};
 use pasc_traces::{Problem, Unusable, Whose, json};
 use std::path::Path;
 

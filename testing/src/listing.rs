@@ -1,7 +1,7 @@
 //! Listings of compiled programs: what a program is on the wire, in its state and in its code, as text that changes only where the
 //! program does.
 
-use pasc_snapshots::listing;
+use pasc_run::snapshots::listing;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 

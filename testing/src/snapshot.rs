@@ -1,6 +1,6 @@
 //! Listings as the first release named them: *snapshots*, in `NAME.pasc.snap`. Their text has the same format.
 
-use pasc_snapshots::listing::Extension;
+use pasc_run::snapshots::listing::Extension;
 use std::path::{Path, PathBuf};
 
 pub use crate::listing::{Changes, FORMAT, compare, file, text};

@@ -3,8 +3,8 @@
 //! The compiler has no known miscompile, so the tests compile the two builds from slightly different sources.
 
 use crate::common::{file, folder, pasc, text};
-use pasc_compare::{Builds, Effort, Tally};
 use pasc_lang::{SourceFile, compile, compile_tests, compile_tests_unoptimised};
+use pasc_run::compare::{Builds, Effort, Tally};
 use pasc_run::test::FailedTest;
 use std::path::Path;
 

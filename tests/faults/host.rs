@@ -124,7 +124,7 @@ fn a_node_that_saves_nothing_loses_writes() {
 #[ignore = "second tier: needs namespaces and ptrace"]
 fn a_value_that_changes_in_a_restart_is_wrong() {
     let folder = folder("wrong");
-    let source = content("tools/inject/native/src/host/store.pasc")
+    let source = content("tools/inject/src/native/host/store.pasc")
         + "message Booted {}\non Booted { for key in values.keys() { values[key] = b\"other\" } }\n";
     let source = file(&folder, "changing.pasc", source);
     let line = format!("[ $1 = build ] && set -- build '{source}' $3 $4");

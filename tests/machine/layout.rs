@@ -40,7 +40,7 @@ fn the_revision_decides_on_the_layout_and_the_names_of_variables_do_not() {
             mode: ModeName::Lockstep,
             options: Options::reproducible("p"),
         };
-        let mut version = pasc_service::offered_version(&origin).unwrap();
+        let mut version = pasc_core::service::offered_version(&origin).unwrap();
         assert_eq!(
             used_words(&version.clone().into_executable()),
             current,

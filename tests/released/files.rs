@@ -235,7 +235,7 @@ fn listings_work_under_their_first_names() {
     assert_eq!(code(&["listing", "--accept"]), Some(0));
     let converted = listing::read(&project.join("sum.pasc.snap")).unwrap();
     assert_eq!(
-        pasc_snapshots::listing::format(&converted),
+        pasc_run::snapshots::listing::format(&converted),
         Some(listing::FORMAT)
     );
     file(&project, "sum.pasc.snap", bytes("c1da7af", "sum.pasc.snap"));

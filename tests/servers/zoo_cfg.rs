@@ -17,7 +17,7 @@ const THREE: &str =
     "server.1=127.0.0.1:2888:3888\nserver.2=127.0.0.2:2888:3888\nserver.3=127.0.0.3:2888:3888\n";
 
 fn fixture() -> PathBuf {
-    root().join("runtime/zookeeper/fixture")
+    root().join("servers/zookeeper/rust/fixture")
 }
 
 fn contents(directory: &Path) -> BTreeMap<String, Vec<u8>> {

@@ -18,6 +18,12 @@
 //! it. The crate `pasc-embed` is a ready-made host. Compilers start with [`program::assemble`].
 
 // The layers, from the bottom up. Each imports only from those above it in this list.
+#[cfg(not(pasc_probe))]
+pub mod extension;
+// Both builds of the machine share one registry.
+#[cfg(pasc_probe)]
+pub use pasc_vm::extension;
+
 mod base;
 
 mod seam;
@@ -45,7 +51,6 @@ pub mod probe;
 
 pub use base::{cores, error, limits, seeded, trap};
 pub use codec::{frame, timer, versions, wire};
-pub use pasc_extension as extension;
 pub use process::recovery::{self, Recovery};
 pub use process::{Batch, Failure, Hardened, Input, Lockstep, Options, Plain, Process, Sequential};
 pub use program::{Program, file, float::Float, host_value::Value, types};

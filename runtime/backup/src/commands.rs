@@ -39,7 +39,7 @@ pub fn check(plan: &Plan, file: &Path) -> Result<Checked, Failed> {
     let archive = Archive::open(plan, file)?;
     let check = |saved| crate::check(plan, &archive, saved);
     let figures = archive.parts.iter().map(check).collect::<Result<_, _>>()?;
-    let has_service = plan.programs.iter().any(pasc_service::is_replicated);
+    let has_service = plan.programs.iter().any(pasc_core::service::is_replicated);
     for saved in archive.parts.iter().filter(|_| has_service) {
         let completed = load_part(plan, saved).and_then(|mut it| it.complete_services(false));
         completed.map_err(|error| match error {

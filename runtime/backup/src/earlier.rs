@@ -10,8 +10,8 @@ use crate::environment::Place;
 use crate::stored::votes;
 use pasc_cluster::Plan;
 use pasc_core::recovery::saved_identity;
+use pasc_core::service::addresses::replica_of_server;
 use pasc_core::storage::files::{Files, found, parent};
-use pasc_service::addresses::replica_of_server;
 use std::io;
 use std::path::PathBuf;
 

@@ -8,13 +8,13 @@ use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_core::recovery::{Error, Offline, saved_contents};
+use pasc_core::service::{Version, mail, module};
 use pasc_core::system::System;
 use pasc_host::compact::{Lost, Origin, snapshot_name};
 use pasc_host::config::Durability;
 use pasc_host::control::{Control, HOST};
 use pasc_host::disk::Disk;
 use pasc_host::members::Member;
-use pasc_service::{Version, mail, module};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Outputs;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
@@ -132,7 +132,7 @@ fn stored_version(saved: &Saved, address: &str) -> Result<Option<Version>, Error
     let Some(bytes) = stored.filter(|bytes| !bytes.is_empty()) else {
         return Ok(None);
     };
-    let unknown = || io::Error::other(pasc_service::Error::UnknownActiveVersion.to_string());
+    let unknown = || io::Error::other(pasc_core::service::Error::UnknownActiveVersion.to_string());
     Ok(Some(Version::from_bytes(bytes).ok_or_else(unknown)?))
 }
 

@@ -117,7 +117,7 @@ impl<'r> FromArchive<'r> {
                 let service = part
                     .kinds
                     .values()
-                    .find_map(|it| pasc_service::addresses::replica_of_server(it));
+                    .find_map(|it| pasc_core::service::addresses::replica_of_server(it));
                 let kinds = &self.plan.config.process;
                 let other = service.filter(|name| kinds.iter().all(|kind| kind.name != *name));
                 return Err(self.archive.error(match other {

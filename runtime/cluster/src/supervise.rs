@@ -97,7 +97,7 @@ fn serve_http(node: &mut Node, HttpPort { mut settings, tls }: HttpPort) -> Resu
     let listen = server.local_address().unwrap_or(listen);
     let inlet = node.attach(&address, server.deliverer());
     node.attend(server.health());
-    let started = server.start(move |frames| match pasc_service::bundle(frames) {
+    let started = server.start(move |frames| match pasc_core::service::bundle(frames) {
         Ok(bundles) => inlet.send(&bundles),
         Err(damaged) => on_corruption(&damaged.to_string()),
     });

@@ -91,8 +91,8 @@ impl From<Damaged> for Halt {
 }
 
 /// A service's error in a running node means that its state or the node's memory is damaged.
-impl From<pasc_service::Error> for Halt {
-    fn from(error: pasc_service::Error) -> Halt {
+impl From<crate::service::Error> for Halt {
+    fn from(error: crate::service::Error) -> Halt {
         Halt::Corrupted(error.to_string())
     }
 }

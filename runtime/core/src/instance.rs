@@ -1,12 +1,12 @@
 //! A running process: an ordinary one with its timers, or a member of a replicated service, whose time and timers come from the log.
 
+use crate::service::switch::InPlace;
+use crate::service::{Allowance, Error, Replica, Step, is_replicated};
 use pasc_host::compact::Origin;
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::machine::{End, Machine};
 use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
-use pasc_service::switch::InPlace;
-use pasc_service::{Allowance, Error, Replica, Step, is_replicated};
 use pasc_vm::process::{Batch, Input};
 
 pub enum Instance {

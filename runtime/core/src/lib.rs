@@ -34,6 +34,7 @@ mod refusers;
 mod rivals;
 pub mod roles;
 pub mod routes;
+pub mod service;
 pub mod settings;
 pub mod storage;
 pub mod system;

@@ -135,7 +135,7 @@ impl Processes {
         }
         self.all.push(Process {
             offer: match hosted.is_replica() {
-                true => pasc_service::describe_offer(&resident.origin),
+                true => crate::service::describe_offer(&resident.origin),
                 false => Vec::new(),
             },
             outputs: hosted.machine().sent(),
@@ -154,7 +154,7 @@ impl Processes {
             process.address == resident.address()
                 && process.durability() == Ok(resident.durability)
                 && process.control == Control::of(program)
-                && process.hosted.is_replica() == pasc_service::is_replicated(program)
+                && process.hosted.is_replica() == crate::service::is_replicated(program)
         };
         let is_right = self.all.len() == residents.len() && self.iter().zip(residents).all(fits);
         is_right

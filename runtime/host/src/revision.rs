@@ -1,6 +1,6 @@
 //! The revisions of the rules by which a host executes the log of a service.
 //!
-//! Loading a saved state needs only the list. `runtime/service/src/rules.rs` has the rules, and says when a change needs a revision.
+//! Loading a saved state needs only the list. `runtime/core/src/service/rules.rs` has the rules, and says when a change needs a revision.
 
 /// Its number is also the format number of a stored version.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]

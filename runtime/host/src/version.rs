@@ -1,6 +1,6 @@
 //! A version of a service is everything that its members must have in common. It travels through the log, and stays in the state.
 //!
-//! The rest of a service is in `pasc-service`. This format is here because loading any snapshot has to find the program that it belongs to.
+//! The rest of a service is in `pasc_core::service`. This format is here because loading any snapshot has to find the program that it belongs to.
 
 use crate::guard::both;
 use crate::revision::Revision;

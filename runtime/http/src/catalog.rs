@@ -2,7 +2,7 @@
 
 use crate::problem::Problem;
 use hyper::StatusCode;
-use pasc_service::{Version, calls};
+use pasc_core::service::{Version, calls};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{brief, json};
 use pasc_vm::Program;
@@ -45,7 +45,7 @@ impl Catalog {
     pub(crate) fn read(body: &[u8], expose: Option<&[String]>) -> Option<Catalog> {
         let mut versions = calls::versions(body)?.into_iter();
         let active = versions.next()?;
-        let routes = pasc_service::routes(&active.program).into_iter();
+        let routes = pasc_core::service::routes(&active.program).into_iter();
         let routes = routes.map(|message| (active.program.message_name(message), message));
         let routes = routes.filter(|(name, _)| expose.is_none_or(|names| names.contains(name)));
         let earlier = Vec::from_iter(versions);
@@ -134,7 +134,7 @@ impl Catalog {
             .active
             .program
             .find_message(request.route)
-            .is_some_and(|it| pasc_service::routes(&self.active.program).contains(&it))
+            .is_some_and(|it| pasc_core::service::routes(&self.active.program).contains(&it))
             && self.route(request.route).is_err();
         if request.key.is_empty() || self.earlier.is_empty() || is_hidden {
             return None;

@@ -78,8 +78,8 @@ impl Settings {
         Settings {
             listen,
             service: service.to_owned(),
-            address: pasc_service::addresses::front_of(&format!("{service}{member}")),
-            gateway: pasc_service::addresses::gateway_of(&format!("{service}{member}")),
+            address: pasc_core::service::addresses::front_of(&format!("{service}{member}")),
+            gateway: pasc_core::service::addresses::gateway_of(&format!("{service}{member}")),
             tokens: None,
             expose: None,
             sites: Sites::default(),

@@ -2,7 +2,7 @@
 
 use crate::catalog::Catalog;
 use crate::schemas::{Schemas, integer, object, reference};
-use pasc_service::{Version, is_reserved, sent_messages};
+use pasc_core::service::{Version, is_reserved, sent_messages};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 use serde_json::{Map, Value as Json, json};

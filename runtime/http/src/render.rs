@@ -3,7 +3,7 @@
 use crate::catalog::Catalog;
 use crate::problem::{Page, Problem};
 use hyper::StatusCode;
-use pasc_service::calls::{Answer, Mail, Outcome};
+use pasc_core::service::calls::{Answer, Mail, Outcome};
 use pasc_traces::numbers;
 
 /// The response to a call.

@@ -1,6 +1,6 @@
 """Has Debian's ZooKeeper write the files that the Rust tests import.
 
-    python3 migration_fixture.py runtime/zookeeper/fixture
+    python3 migration_fixture.py servers/zookeeper/rust/fixture
 
 ZooKeeper runs four times, so there is a plain, a gzip and a snappy snapshot with data, and a log after each. `answers` has what it
 then told a client. Needs Debian's packages `zookeeper` and `libsnappy-java`.

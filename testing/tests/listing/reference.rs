@@ -1,7 +1,7 @@
 //! The reference of instructions is generated from the machine's tables.
 
 use crate::{content, path};
-use pasc_snapshots::{difference, listing::reference};
+use pasc_run::snapshots::{difference, listing::reference};
 
 const PAGE: &str = "docs/reference/instructions.md";
 const REGENERATE: &str = "PASC_ACCEPT=1 cargo test -p pasc-testing --test listing reference";

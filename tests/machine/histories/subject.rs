@@ -3,11 +3,11 @@
 use super::versions::FACTOR;
 use crate::machine::bench::message;
 use pasc_backup::data;
+use pasc_core::service::{module, saved, switch};
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
 use pasc_host::machine::{End, Machine};
 use pasc_lang::SourceFile;
-use pasc_service::{module, saved, switch};
 use pasc_vm::process::loader::Loader;
 use pasc_vm::process::{Batch, Input, Options};
 use pasc_vm::record::contents::Contents;
@@ -39,7 +39,7 @@ pub(super) fn compile(source: &str, is_service: bool) -> Program {
 
 fn origin(program: &Program, has_flags: bool) -> Origin {
     // The address of a replica is that of its service, followed by the member's id.
-    let is_service = pasc_service::is_replicated(program);
+    let is_service = pasc_core::service::is_replicated(program);
     let mut options = Options::reproducible(if is_service { "self1" } else { "self" });
     if has_flags {
         options.params = vec![("factor".to_owned(), Value::Int(FACTOR))];
@@ -56,14 +56,14 @@ impl Subject {
     pub(super) fn start(program: &Program) -> Subject {
         let origin = origin(program, true);
         let mut machine = Machine::start(origin.mode, program, &origin.options).unwrap();
-        if pasc_service::is_replicated(program) {
+        if pasc_core::service::is_replicated(program) {
             switch::rehearse(&mut machine, &origin).unwrap();
         }
         Subject { machine, origin }
     }
 
     fn is_service(&self) -> bool {
-        pasc_service::is_replicated(&self.origin.program)
+        pasc_core::service::is_replicated(&self.origin.program)
     }
 
     pub(super) fn put(&mut self, fields: [i64; 4]) {
@@ -122,7 +122,7 @@ impl Subject {
     pub(super) fn dump_and_load(&mut self) {
         let (state, origin) = (Contents::new(self.image()).unwrap(), &self.origin);
         let ancestry = Ancestry::from_bytes(&Ancestry::of(&state.schema).to_bytes()).unwrap();
-        let options = match pasc_service::offered_version(origin) {
+        let options = match pasc_core::service::offered_version(origin) {
             Some(version) if self.is_service() => version.options(),
             _ => origin.options.clone(),
         };

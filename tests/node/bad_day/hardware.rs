@@ -5,7 +5,7 @@
 use crate::common::{
     Cluster, Connected, assert_closed, connect, content, file, pasc, root, text, until,
 };
-use pasc_inject_native::attach::{find_word, flip_word, read_word};
+use pasc_inject::native::attach::{find_word, flip_word, read_word};
 use std::io::Write;
 use std::os::unix::fs::FileExt;
 use std::process::Command;

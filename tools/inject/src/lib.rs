@@ -2,7 +2,7 @@
 //!
 //! Give [`run`] a program with its inputs (a [`Workload`]), and it returns a [`Report`] that counts the
 //! faults by [`Outcome`]. The faults hit the virtual machine of `pasc-vm`, compiled with injection
-//! points. The crate `pasc-inject-native` injects faults into the processor instead, and shares
+//! points. The module [`native`] injects faults into the processor instead, and shares
 //! [`framework`] and the HTML report.
 //!
 //! Each module imports only from those above it:
@@ -19,7 +19,9 @@
 mod campaigns;
 pub mod framework;
 mod injector;
+pub mod native;
 mod page;
+pub mod profile;
 mod report;
 mod setup;
 

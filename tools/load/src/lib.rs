@@ -3,8 +3,6 @@
 //! `pasc bench` measures servers with them, and `pasc inject --attach` watches a server while it flips its bits.
 
 mod client;
-#[cfg(feature = "cluster")]
-pub mod cluster;
 mod crowd;
 mod expiry;
 mod pace;
@@ -15,5 +13,5 @@ pub use client::{Client, Load};
 pub use crowd::Crowd;
 pub use expiry::Expiry;
 pub use hdrhistogram::Histogram;
-pub use pace::{Measured, Pace};
+pub use pace::{Measured, Pace, Stopwatch};
 pub use talk::{Reply, Talk};

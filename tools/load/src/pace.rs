@@ -37,20 +37,20 @@ pub struct Measured {
 }
 
 /// The clock of a measurement. All times are in microseconds since the epoch.
-pub(crate) struct Stopwatch {
+pub struct Stopwatch {
     began: (Instant, u64),
     start: u64,
-    pub(crate) end: u64,
+    pub end: u64,
     /// The time between two batches of requests, if there is a rate.
     interval: Option<u64>,
     /// When the next batch is due.
     planned: u64,
-    pub(crate) latencies: Histogram<u64>,
+    pub latencies: Histogram<u64>,
 }
 
 impl Stopwatch {
     /// Starts the warm-up. Clients send `batch` requests at once.
-    pub(crate) fn start(pace: Pace, batch: u64) -> io::Result<Stopwatch> {
+    pub fn start(pace: Pace, batch: u64) -> io::Result<Stopwatch> {
         let latencies = Histogram::new_with_bounds(1, LONGEST_US, DIGITS);
         let origin = SystemTime::now().duration_since(UNIX_EPOCH);
         let origin = origin.map_or(0, |time| time.as_micros() as u64);
@@ -64,17 +64,17 @@ impl Stopwatch {
         })
     }
 
-    pub(crate) fn now(&self) -> u64 {
+    pub fn now(&self) -> u64 {
         self.began.1 + self.began.0.elapsed().as_micros() as u64
     }
 
     /// Whether the time is up, and the last answers have arrived or are overdue.
-    pub(crate) fn is_over(&self, now: u64, is_idle: bool) -> bool {
+    pub fn is_over(&self, now: u64, is_idle: bool) -> bool {
         now >= self.end && (is_idle || now >= self.end + PATIENCE.as_micros() as u64)
     }
 
     /// If a batch should be sent now, counts it as sent and returns when it was due.
-    pub(crate) fn take_due(&mut self, now: u64) -> Option<u64> {
+    pub fn take_due(&mut self, now: u64) -> Option<u64> {
         let due = self.interval.map_or(now, |_| self.planned);
         (now < self.end && due <= now).then(|| {
             self.planned += self.interval.unwrap_or(0);
@@ -83,7 +83,7 @@ impl Stopwatch {
     }
 
     /// How long to wait for answers: until `deadline`, or until a free client has to send.
-    pub(crate) fn timeout(&self, now: u64, deadline: u64, has_free: bool) -> Duration {
+    pub fn timeout(&self, now: u64, deadline: u64, has_free: bool) -> Duration {
         let until = match self.interval {
             Some(_) if has_free => deadline.min(self.planned),
             _ => deadline,
@@ -92,7 +92,7 @@ impl Stopwatch {
     }
 
     /// Records answers, unless they came before or after the measurement.
-    pub(crate) fn record(&mut self, now: u64, latency: u64, answers: u64) {
+    pub fn record(&mut self, now: u64, latency: u64, answers: u64) {
         if (self.start..self.end).contains(&now) {
             self.latencies.saturating_record_n(latency.max(1), answers);
         }

@@ -6,6 +6,7 @@
 pub mod checksums;
 pub mod cli;
 pub mod commands;
+pub mod compare;
 pub mod coverage;
 pub mod debug;
 pub mod explore;
@@ -16,6 +17,7 @@ pub mod process;
 pub mod project;
 pub mod run;
 pub mod sample;
+pub mod snapshots;
 mod state;
 pub mod test;
 pub mod trace;

@@ -9,7 +9,7 @@ use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::{NoNode, RunArgs, run};
 use pasc_run::commands::{check, disasm, dump, explain, fmt, listing, new, test, verify};
-use pasc_snapshots::listing::Extension;
+use pasc_run::snapshots::listing::Extension;
 use std::ffi::OsString;
 use std::path::Path;
 

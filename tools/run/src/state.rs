@@ -1,6 +1,6 @@
 //! The state as people see it: by paths such as `accounts["ann"].cents`, which a program would write too.
 
-use pasc_snapshots::expected::Format;
+use crate::snapshots::expected::Format;
 use pasc_traces::literal::{is_one_word, literal, readable, source};
 use pasc_traces::{Whose, json};
 use pasc_vm::types::{Type, TypeId, TypeTable};

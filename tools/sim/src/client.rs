@@ -8,7 +8,7 @@ use crate::cluster::template::{Path, Received};
 use crate::cluster::{ClientsOf, Cluster, OperationOf};
 use crate::config::{Ask, Draw, Meaning};
 use crate::random::Random;
-use pasc_service::calls::{Answer, Call, Outcome};
+use pasc_core::service::calls::{Answer, Call, Outcome};
 use pasc_vm::frame::Frame;
 use serde_json::Value as Json;
 use std::collections::{BTreeMap, VecDeque};
@@ -293,7 +293,7 @@ impl Client {
             };
             self.sends.push((
                 to,
-                call.to_frame(own, &pasc_service::addresses::gateway_of(address))
+                call.to_frame(own, &pasc_core::service::addresses::gateway_of(address))
                     .map_err(|it| it.to_string())?,
             ));
         }

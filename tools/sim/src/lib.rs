@@ -15,6 +15,7 @@ mod label;
 pub mod live;
 mod locks;
 pub mod log;
+pub mod measure;
 pub mod model;
 mod process;
 mod random;

@@ -1,6 +1,6 @@
 //! A lane's instances of the extensions that its program has called.
 
-use pasc_extension::{Extension, instantiate};
+use crate::extension::{Extension, instantiate};
 use std::sync::Mutex;
 
 #[derive(Default)]

@@ -2,6 +2,7 @@
 
 use crate::base::error::{ErrorCode, RuntimeError};
 use crate::codec::{frame, wire};
+use crate::extension::observer;
 use crate::gate::metered;
 use crate::lane::Lane;
 use crate::lane::inspect::render;
@@ -14,7 +15,6 @@ use crate::program::types::{Type, TypeId};
 use crate::program::{Debug, Program};
 use crate::seam::touch;
 use crate::values::{bytes, list};
-use pasc_extension::observer;
 use std::collections::BTreeMap;
 
 /// An error in the words of the source, and the source offsets of the failed instruction and of the calls that led to it.

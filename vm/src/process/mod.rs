@@ -231,7 +231,7 @@ impl<M: Mode> Process<M> {
             )));
         }
         let mut extensions = program.extensions().into_iter();
-        if let Some(name) = extensions.find(|name| !pasc_extension::is_registered(name)) {
+        if let Some(name) = extensions.find(|name| !crate::extension::is_registered(name)) {
             return Err(StartError::Param(format!(
                 "the program needs the extension `{}`, which this host does not have",
                 name.escape_debug()

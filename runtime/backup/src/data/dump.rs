@@ -8,7 +8,7 @@ use crate::stored::has_variables;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Target;
 use pasc_console::progress::Progress;
-use pasc_service::module;
+use pasc_core::service::module;
 use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::record::contents::{Contents, Item, Part};
@@ -177,8 +177,11 @@ fn items<'c>(
 ) -> impl Iterator<Item = Result<Item, pasc_vm::recovery::RecoveryError>> {
     let active = (part.name == module::EARLIER_VERSIONS)
         .then(|| {
-            pasc_service::retired_version(&active_version(contents)?, &mut Default::default())?
-                .to_bytes()
+            pasc_core::service::retired_version(
+                &active_version(contents)?,
+                &mut Default::default(),
+            )?
+            .to_bytes()
         })
         .flatten();
     let omits_empty = active.is_some() || part.name.starts_with("timer ");

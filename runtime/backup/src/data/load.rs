@@ -15,10 +15,10 @@ use crate::twice::Setting;
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_core::recovery::Offline;
+use pasc_core::service::{is_replicated, module, switch};
 use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::machine::Machine;
-use pasc_service::{is_replicated, module, switch};
 use pasc_traces::brief;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::process::loader::Loader;
@@ -128,7 +128,9 @@ impl Survey {
         let machine = if is_service {
             switch::activate_first(&origin, state)
         } else {
-            origin.resume(state).map_err(pasc_service::Error::Upgrade)
+            origin
+                .resume(state)
+                .map_err(pasc_core::service::Error::Upgrade)
         };
         let mut machine = machine.map_err(|why| self.error(why))?;
         match broken_invariants(&mut machine)?.first() {
@@ -143,7 +145,7 @@ impl Survey {
         let no_header = Header::default();
         let header = self.header.as_ref().unwrap_or(&no_header);
         let (program, mut timers_set) = (&origin.program, header.timers_set);
-        let mut options = pasc_service::offered_version(origin)
+        let mut options = pasc_core::service::offered_version(origin)
             .filter(|_| is_replicated(program))
             .map_or(origin.options.clone(), |it| it.options());
         options.limits.state_words = origin.options.limits.state_words;

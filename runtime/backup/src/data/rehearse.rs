@@ -4,9 +4,9 @@ use super::source::active_version;
 use super::{example, line};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::grouped;
+use pasc_core::service::switch;
 use pasc_host::compact::Origin;
 use pasc_host::machine::Machine;
-use pasc_service::switch;
 use pasc_vm::limits::Limits;
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::record::contents::{Contents, Item, Part};
@@ -32,7 +32,7 @@ pub fn rehearse(
     state: Contents,
     read_again: &dyn Fn() -> Result<Contents, Failed>,
     origin: &Origin,
-) -> Result<Result<Rehearsal, pasc_service::Error>, Failed> {
+) -> Result<Result<Rehearsal, pasc_core::service::Error>, Failed> {
     let (is_service, before, image) = (
         active_version(&state).is_some(),
         state.used_bytes(),
@@ -41,7 +41,7 @@ pub fn rehearse(
     let mut start = Instant::now();
     let converted = origin
         .resume(image)
-        .map_err(pasc_service::Error::Upgrade)
+        .map_err(pasc_core::service::Error::Upgrade)
         .and_then(|mut machine| {
             if is_service {
                 start = Instant::now();

@@ -5,14 +5,14 @@ use crate::environment::{Environment, Place, ThisMachine};
 use crate::stored::{entries, is_paxos_server, number};
 use pasc_console::exit::Failed;
 use pasc_core::recovery::{had_peers, saved_contents, saved_node, saved_processes};
+use pasc_core::service::addresses::{replica_of_server, server_of};
+use pasc_core::service::saved::{self, SavedLog};
+use pasc_core::service::{Version, mail, module};
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
 use pasc_host::log::MARK;
 use pasc_host::machine::Machine;
 use pasc_node::backup::format;
-use pasc_service::addresses::{replica_of_server, server_of};
-use pasc_service::saved::{self, SavedLog};
-use pasc_service::{Version, mail, module};
 use pasc_vm::Program;
 use pasc_vm::record::contents::Contents;
 use pasc_vm::upgrade::{Schema, drop_variables, is_own_variable};
@@ -174,7 +174,7 @@ impl Source {
             )),
             Some(_) => match active_version(&state) {
                 Some(active) => self.complete(state, active),
-                None => Err(self.error(pasc_service::Error::UnknownActiveVersion)),
+                None => Err(self.error(pasc_core::service::Error::UnknownActiveVersion)),
             },
         }
     }

@@ -2,7 +2,7 @@
 
 use super::source::active_version;
 use pasc_console::report::grouped;
-use pasc_service::module::{INBOX, KEYS, MAILBOXES, WAITING};
+use pasc_core::service::module::{INBOX, KEYS, MAILBOXES, WAITING};
 use pasc_vm::Value;
 use pasc_vm::record::contents::{Contents, Item};
 use std::collections::BTreeMap;

@@ -7,7 +7,7 @@ use super::source::is_source_at;
 use crate::environment::{Environment, Place, ThisMachine};
 use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
-use pasc_service::{is_replicated, module};
+use pasc_core::service::{is_replicated, module};
 use pasc_traces::{Objects, brief};
 use pasc_vm::Program;
 use pasc_vm::upgrade::Schema;

@@ -10,10 +10,10 @@ pub use answer::Protocol;
 use crate::Plan;
 use answer::Status;
 use pasc_console::exit::{Code, Failed};
+use pasc_core::service::addresses::gateway_of;
+use pasc_core::service::is_replicated;
 use pasc_host::Span;
 use pasc_host::members::Member;
-use pasc_service::addresses::gateway_of;
-use pasc_service::is_replicated;
 use pasc_vm::Program;
 use serde_json::json;
 

@@ -61,7 +61,7 @@ impl Plan {
         let error = |text: &str| self.error(format!("[http]: {text}"));
         let kinds = (0..self.programs.len()).filter(|&kind| {
             let name = &self.config.process[kind].name;
-            pasc_service::is_replicated(&self.programs[kind])
+            pasc_core::service::is_replicated(&self.programs[kind])
                 && http.process.as_ref().is_none_or(|it| it == name)
         });
         let kind = match (&Vec::from_iter(kinds)[..], &http.process) {
@@ -107,8 +107,8 @@ impl HttpPort {
 }
 
 fn warn_of_open_routes(program: &Program, expose: Option<&[String]>) {
-    let sent = pasc_service::sent_messages(program);
-    for route in pasc_service::routes(program)
+    let sent = pasc_core::service::sent_messages(program);
+    for route in pasc_core::service::routes(program)
         .into_iter()
         .filter(|it| sent.contains(&(*it, true)))
     {
@@ -133,7 +133,7 @@ pub fn check_http_is_local(listen: SocketAddr) -> Result<(), Failed> {
 
 /// Checks that callers can send each of these messages. The error is a sentence.
 pub fn check_exposed(program: &Program, names: &[String]) -> Result<(), String> {
-    let routes = pasc_service::routes(program).into_iter();
+    let routes = pasc_core::service::routes(program).into_iter();
     let routes = Vec::from_iter(routes.map(|message| program.message_name(message)));
     match names.iter().find(|name| !routes.contains(name)) {
         Some(name) => {

@@ -3,9 +3,9 @@
 
 use super::fetch::Fetch;
 use crate::instance::Instance;
+use crate::service::switch::Rebuild;
 use crate::storage::change::Change;
 use crate::system::{Pending, Promise};
-use pasc_service::switch::Rebuild;
 use std::io;
 use std::sync::Arc;
 use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel};
@@ -17,7 +17,7 @@ const POLL: Duration = Duration::from_millis(5);
 #[derive(Clone, Debug, thiserror::Error)]
 pub(crate) enum SwitchProblem {
     #[error(transparent)]
-    Service(#[from] pasc_service::Error),
+    Service(#[from] crate::service::Error),
     #[error("the new state was damaged in memory")]
     Damaged,
     #[error("the new state cannot be saved: {0}")]
@@ -91,7 +91,7 @@ fn stage(work: Rebuild, fetch: &Fetch) -> Result<(Box<Instance>, Change, u64), S
         .adopter
         .stage(&fetch.origin.options.own_address, &mut machine)
         .map_err(|error| SwitchProblem::NotSaved(error.into()))?;
-    let digest = machine.digest().map_err(pasc_service::Error::from)? | 1;
+    let digest = machine.digest().map_err(crate::service::Error::from)? | 1;
     Ok((
         Box::new(Instance::new(machine, &fetch.origin)?),
         change,

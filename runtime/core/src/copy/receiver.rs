@@ -151,7 +151,7 @@ impl Receiver<'_> {
 
     /// A member of a replicated service has the time of its log, and nothing of its own to reset.
     fn is_replica(&self) -> bool {
-        pasc_service::is_replicated(self.program.program())
+        crate::service::is_replicated(self.program.program())
     }
 
     fn roomy_limits(&self, words: u64) -> Limits {

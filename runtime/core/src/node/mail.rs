@@ -1,6 +1,6 @@
 //! Stores an embedded program's messages to `self` and its reliable letters, and hands them out again.
 //!
-//! [`pasc_service::mail`] explains why none is lost or handled twice. That holds only if the turn cannot end between the handlers of
+//! [`crate::service::mail`] explains why none is lost or handled twice. That holds only if the turn cannot end between the handlers of
 //! the two processes, so every failure here halts the node before it commits.
 
 use super::{Core, Driver, QUEUED_INPUTS_PER_TURN};
@@ -8,6 +8,7 @@ use crate::error::Halt;
 use crate::header;
 use crate::instance::Instance;
 use crate::processes::out_of_memory;
+use crate::service::{mail, module};
 use crate::settings::Resident;
 use crate::system::Level;
 use pasc_host::embedded::Problem;
@@ -15,7 +16,6 @@ use pasc_host::guard::{Damaged, Guarded, both, twice};
 use pasc_host::machine::End;
 use pasc_host::outputs;
 use pasc_host::timers::Timers;
-use pasc_service::{mail, module};
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input, Outputs};

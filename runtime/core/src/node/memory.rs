@@ -6,11 +6,11 @@
 use super::{Core, Driver, TICK};
 use crate::copy::CopyMessages;
 use crate::error::Halt;
+use crate::service::{Allowance, is_replicated};
 use crate::settings::{Resident, Settings};
 use crate::system::{Level, System};
 use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, Guarded, both, twice};
-use pasc_service::{Allowance, is_replicated};
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::Reclaim;
 use std::hash::{Hash, Hasher};

@@ -1,4 +1,4 @@
-//! The node's part in switching a service to another version; `pasc_service::switch` explains the protocol.
+//! The node's part in switching a service to another version; `crate::service::switch` explains the protocol.
 //!
 //! The gateway sends its node an order: describe, prepare, commit or abort. It repeats the order until the node's report shows that it
 //! is done, so every step here may run more than once.
@@ -8,9 +8,9 @@ use crate::copy::CopyRequest;
 use crate::copy::{Rebuilder, Rebuilding, Source, SwitchProblem};
 use crate::error::Halt;
 use crate::routes::Route;
+use crate::service::switch::{self, Action, InPlace, Order, PendingSwitch, Prepared};
 use crate::system::Level;
 use pasc_host::guard::{Damaged, Guarded, twice};
-use pasc_service::switch::{self, Action, InPlace, Order, PendingSwitch, Prepared};
 use std::hint::black_box;
 
 pub(super) struct Switch {

@@ -31,7 +31,7 @@ pub enum Error {
     Commit(io::Error),
     /// The given program of this service cannot take over its state.
     #[error("the program of `{0}` cannot take over its state: {1}")]
-    Conversion(String, pasc_service::Error),
+    Conversion(String, crate::service::Error),
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -43,7 +43,7 @@ pub enum ProcessError {
     #[error("{0}")]
     Recover(RecoverError),
     #[error("{0}")]
-    Service(pasc_service::Error),
+    Service(crate::service::Error),
     #[error("{0}")]
     Refused(Refusal),
     #[error("{0}")]

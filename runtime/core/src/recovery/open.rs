@@ -10,6 +10,7 @@ use crate::instance::Instance;
 use crate::journal::{Needs, OpenDisk};
 use crate::logbook::Logbook;
 use crate::processes::saved_bytes;
+use crate::service::Error;
 use crate::settings::Resident;
 use crate::settings::Settings;
 use crate::storage::aside::{self, Reason};
@@ -30,7 +31,6 @@ use pasc_host::machine::Machine;
 use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::salvage::is_damage;
 use pasc_host::store::{Run, Store};
-use pasc_service::Error;
 use std::hint::black_box;
 use std::io;
 use std::sync::Arc;
@@ -502,7 +502,8 @@ fn check_stored_messages(loaded: &mut Loaded) -> Result<(), Failed> {
         return Err(Failed::Disk(Damaged("the number of processes").into()));
     };
     // A service's errors give advice for the command line.
-    let problem = match pasc_service::mail::takeover(mail.machine(), program.machine().program()) {
+    let problem = match crate::service::mail::takeover(mail.machine(), program.machine().program())
+    {
         Ok(_) => return Ok(()),
         Err(Error::MailboxInUse { owner }) => {
             format!("the mailbox of `{owner}` has letters, but would no longer be reliable")

@@ -2,14 +2,14 @@
 
 use super::Error;
 use super::offline::{Offline, read_identity};
+use crate::service::addresses::server_of;
+use crate::service::is_replicated;
 use crate::storage::view::View;
 use crate::system::System;
 use pasc_host::compact::{Origin, check_snapshot, snapshot_name};
 use pasc_host::disk::Disk;
 use pasc_host::machine::Machine;
 use pasc_host::salvage::{Salvage, is_damage};
-use pasc_service::addresses::server_of;
-use pasc_service::is_replicated;
 use pasc_vm::Value;
 use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};

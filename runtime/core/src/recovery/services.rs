@@ -6,10 +6,10 @@
 
 use super::error::{Error, ProcessError};
 use super::offline::{Offline, Process};
+use crate::service::addresses::{replica_of_server, server_of, service_of};
+use crate::service::saved::{self, SavedLog};
+use crate::service::{Version, active_version};
 use pasc_host::machine::Machine;
-use pasc_service::addresses::{replica_of_server, server_of, service_of};
-use pasc_service::saved::{self, SavedLog};
-use pasc_service::{Version, active_version};
 use pasc_vm::record::contents::Contents;
 
 /// What [`Offline::complete_services`] has found and done.

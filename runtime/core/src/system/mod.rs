@@ -7,8 +7,8 @@ pub use files::{Access, File, FileSystem, Metadata};
 pub use jobs::{Bell, Next, Pending, Task, Work};
 pub(crate) use jobs::{LOST_JOB, Promise, lock_patiently};
 
+use crate::service::saved::Advance;
 use pasc_host::machine::Machine;
-use pasc_service::saved::Advance;
 use std::io;
 use std::time::Duration;
 

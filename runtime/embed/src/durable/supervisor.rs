@@ -3,10 +3,10 @@
 use super::exchange::Exchange;
 use crate::error::Error;
 use crate::program::Program;
+use pasc_core::service::mail;
 use pasc_host::config::{Durability, Nodes};
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_node::{CallReceipt, Ended, Extras, Level, Node, Resident, Scrubbing, Setup};
-use pasc_service::mail;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

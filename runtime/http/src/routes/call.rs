@@ -11,8 +11,8 @@ use crate::{digest, headers, render};
 use hyper::HeaderMap;
 use hyper::header::HeaderValue;
 use hyper::http::request::Parts;
+use pasc_core::service::calls::Outcome;
 use pasc_host::guard::{Damaged, both};
-use pasc_service::calls::Outcome;
 use tokio::time::Instant;
 
 const KEY_HEADER: &str = "idempotency-key";

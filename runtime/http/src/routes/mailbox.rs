@@ -8,7 +8,7 @@ use crate::openapi::MAX_WAIT_SECONDS;
 use crate::problem::Problem;
 use crate::render;
 use hyper::http::request::Parts;
-use pasc_service::calls::{ACKNOWLEDGE, Answer, MAILBOX};
+use pasc_core::service::calls::{ACKNOWLEDGE, Answer, MAILBOX};
 use pasc_traces::brief;
 use std::time::Duration;
 use tokio::time::{Instant, sleep, timeout_at};

@@ -11,8 +11,8 @@ use hyper::body::Bytes;
 use hyper::header::{CACHE_CONTROL, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::http::request::Parts;
 use hyper::{Method, Response, StatusCode};
+use pasc_core::service::calls::{Answer, Outcome};
 use pasc_host::guard::both;
-use pasc_service::calls::{Answer, Outcome};
 
 /// All that a response takes from the head of its request. Each side reads it before the head is checked, so one check is enough.
 pub(super) struct Wishes {

@@ -7,7 +7,7 @@ mod mock;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use mock::{Service, prefixed, settings, version};
-use pasc_service::calls::{MAILBOX, Outcome};
+use pasc_core::service::calls::{MAILBOX, Outcome};
 use serde_json::json;
 use sha2::{Digest, Sha256, Sha512};
 use std::path::PathBuf;

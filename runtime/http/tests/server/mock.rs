@@ -1,11 +1,11 @@
 //! A server in front of a scripted gateway, and a client that writes its requests by hand.
 
+use pasc_core::service::Version;
+use pasc_core::service::calls::{Call, DESCRIBE, Outcome};
 use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
 use pasc_http::{Server, Settings};
 use pasc_lang::SourceFile;
-use pasc_service::Version;
-use pasc_service::calls::{Call, DESCRIBE, Outcome};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::Outputs;
 use pasc_vm::{Options, Program, Value, wire};
@@ -32,7 +32,7 @@ pub(crate) fn version(source: &str) -> Version {
         mode: ModeName::Plain,
         options: Options::reproducible("shop1"),
     };
-    pasc_service::offered_version(&origin).unwrap()
+    pasc_core::service::offered_version(&origin).unwrap()
 }
 
 pub(crate) fn prefixed(bytes: &[u8]) -> Vec<u8> {

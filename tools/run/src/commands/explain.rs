@@ -4,11 +4,11 @@
 //! functions come from the machine's tables.
 
 use crate::load::unloaded::FILE_CODES;
+use crate::snapshots::listing::reference;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_lang::codes::CODES;
-use pasc_snapshots::listing::reference;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::error::{ErrorCode, Refusal};
 use pasc_vm::trap::TrapKind;

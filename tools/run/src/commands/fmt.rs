@@ -5,12 +5,12 @@
 
 use crate::commands::folders;
 use crate::load::{self, SavedSource};
+use crate::snapshots::difference;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{replace_file, whole_file};
 use pasc_console::report::{coloured, count, say};
 use pasc_lang::{SourceFile, Unformatted};
-use pasc_snapshots::difference;
 use pasc_traces::bounded::Bounded;
 use std::path::{Path, PathBuf};
 

@@ -3,13 +3,13 @@
 
 use crate::commands::folders::Found;
 use crate::folder::programs_among;
+use crate::snapshots::difference::Style;
+use crate::snapshots::listing::{self, Extension};
 use clap::{Args, ValueEnum};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::replace_file;
 use pasc_console::report::{coloured, count, say};
 use pasc_console::review::{Change, Review};
-use pasc_snapshots::difference::Style;
-use pasc_snapshots::listing::{self, Extension};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

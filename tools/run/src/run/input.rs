@@ -1,11 +1,11 @@
 //! Names the present input of a run: where it comes from, and what it says.
 
 use crate::run::inspect::Selector;
+use crate::snapshots::expected::{Cause, Format, Kind};
 use crate::{message, state};
 use pasc_console::exit::Failed;
 use pasc_job::machine::{Machines, ended};
 use pasc_job::schedule::Schedule;
-use pasc_snapshots::expected::{Cause, Format, Kind};
 use pasc_traces::json::{self, Style};
 use pasc_traces::literal::{literal, text};
 use pasc_traces::{brief, shown};

@@ -20,8 +20,8 @@ pub use settings::{OutputForm, Settings, StateForm, StatsForm};
 pub(crate) use snapshot::{Snapshots, Transcript};
 pub(crate) use watchers::Tools;
 
+use crate::compare::Effort;
 use crate::process::Subject;
-use pasc_compare::Effort;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::review::Review;
 use pasc_job::plan::Plan;

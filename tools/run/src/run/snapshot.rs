@@ -3,6 +3,11 @@
 //! Like a result, the new file gets the first side's lines, and must have the checksum of the second side's when it is read back.
 
 use super::input::PresentInput;
+use crate::snapshots::difference::Style;
+use crate::snapshots::expected::{
+    Cause, Difference, Exact, FORMAT, Failure, Format, Header, Kind, Loose, Source, Verdict,
+    split_checksum,
+};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
 use pasc_console::output::{Target, protect_inputs};
@@ -10,11 +15,6 @@ use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
 use pasc_host::cores::on_second_core;
 use pasc_job::schedule::Schedule;
-use pasc_snapshots::difference::Style;
-use pasc_snapshots::expected::{
-    Cause, Difference, Exact, FORMAT, Failure, Format, Header, Kind, Loose, Source, Verdict,
-    split_checksum,
-};
 use pasc_traces::{Problem, Whose, inputs};
 use std::cell::RefCell;
 use std::path::Path;

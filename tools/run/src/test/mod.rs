@@ -11,7 +11,7 @@ mod steps;
 
 pub use runner::FailedTest;
 
-use pasc_compare::{Budgeted, Builds, Effort, Tally};
+use crate::compare::{Budgeted, Builds, Effort, Tally};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_lang::TestCase;

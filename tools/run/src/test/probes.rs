@@ -1,8 +1,8 @@
 //! Has the machine compute the values of a test.
 
 use super::runner::{Runner, Stepped, broken};
+use crate::compare::Step;
 use crate::message;
-use pasc_compare::Step;
 use pasc_console::exit::Code;
 use pasc_lang::testing::{Operand, ProbeId};
 use pasc_traces::Record;

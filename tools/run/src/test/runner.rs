@@ -1,8 +1,8 @@
 //! One test on one process.
 
 use super::expect;
+use crate::compare::{Budgeted, Step};
 use crate::process::{self, MAX_CONSEQUENCES, Process, not_started};
-use pasc_compare::{Budgeted, Step};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_host::trace::Outcome;

@@ -1,8 +1,8 @@
 //! `pasc trace compare`: where two traces differ, whatever their forms.
 
+use crate::snapshots::sides::Sides;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{coloured, count, say};
-use pasc_snapshots::sides::Sides;
 use pasc_traces::{Reader, Whose, jsonl};
 use std::path::Path;
 

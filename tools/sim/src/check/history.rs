@@ -164,7 +164,7 @@ impl Violation {
     /// Whether two builds of one process disagree. [`Wrong`] is exhaustive, so this has no variant of its own.
     fn is_miscompile(&self) -> bool {
         let first = self.text.lines().next().unwrap_or_default();
-        self.wrong == Wrong::Agreement && first.ends_with(pasc_compare::HEADLINE)
+        self.wrong == Wrong::Agreement && first.ends_with(pasc_run::compare::HEADLINE)
     }
 }
 

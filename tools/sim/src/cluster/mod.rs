@@ -11,7 +11,7 @@ pub use pasc_host::members::Member;
 
 use crate::config::{Clients, Config, Durability, Meaning, ModeName, Operation, When};
 use crate::service::Service;
-use pasc_compare::Builds;
+use pasc_run::compare::Builds;
 use pasc_vm::frame::Frame;
 use pasc_vm::program::HandlerId;
 use pasc_vm::types::{Type, TypeId};

@@ -7,9 +7,9 @@ use super::{
 };
 use crate::config::{Config, Kind, Sessions, Suspect};
 use crate::service::Service;
+use pasc_core::service::addresses::replica_of_server;
 use pasc_host::cluster_file::Additions;
 use pasc_host::members::{self, Members, check_address, numbered};
-use pasc_service::addresses::replica_of_server;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::program::{HandlerId, HandlerKind};
@@ -92,7 +92,7 @@ impl Cluster {
             .map(|(index, handler)| (HandlerId(index as u32), handler.name.clone()));
         let faults = &self.config.faults;
         let named = |names: &[String]| names.contains(&kind.name);
-        let is_replicated = pasc_service::is_replicated(&program);
+        let is_replicated = pasc_core::service::is_replicated(&program);
         self.kinds.push(KindOf {
             is_replicated,
             name: kind.name.clone(),

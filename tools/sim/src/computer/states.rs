@@ -2,9 +2,9 @@
 //!
 //! The state of a replicated program has a check of its own, which follows it through upgrades.
 
+use pasc_core::service::is_replicated;
 use pasc_host::guard::checksum;
 use pasc_host::machine::Machine;
-use pasc_service::is_replicated;
 use std::collections::{HashMap, HashSet};
 
 #[derive(Default)]

@@ -5,8 +5,8 @@ use crate::check::history::Done;
 use crate::config::When;
 use crate::service::Request;
 use crate::service::sample::Data;
-use pasc_service::Step;
-use pasc_service::calls::Answer;
+use pasc_core::service::Step;
+use pasc_core::service::calls::Answer;
 use pasc_vm::Value;
 use pasc_vm::frame::Frame;
 

@@ -3,7 +3,7 @@
 use super::Service;
 use crate::label;
 use pasc_core::header::build_frame;
-use pasc_service::calls::Outcome;
+use pasc_core::service::calls::Outcome;
 use pasc_vm::frame::Frame;
 
 /// Makes an id easy to find on a disk.

@@ -1,10 +1,10 @@
 //! What the simulator reads from the machine of a replica, in order to recognise its state.
 
+use pasc_core::service::saved::Advance;
+use pasc_core::service::{Version, module};
 use pasc_host::compact::RANDOM;
 use pasc_host::machine::Machine;
 use pasc_inject::framework::watch;
-use pasc_service::saved::Advance;
-use pasc_service::{Version, module};
 use pasc_vm::trap::Trap;
 use pasc_vm::{Failure, Value};
 
@@ -92,7 +92,7 @@ impl Sample {
         let mut active = None;
         let mut built = None;
         if matches!(advance, Advance::Loaded | Advance::Switched { .. }) {
-            active = pasc_service::active_version(machine).ok()?;
+            active = pasc_core::service::active_version(machine).ok()?;
         } else if matches!(advance, Advance::Built) {
             let generator = machine.words()?[RANDOM].try_into().ok()?;
             built = Some((data_of(machine)?, generator));

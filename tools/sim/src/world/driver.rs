@@ -13,12 +13,12 @@ use pasc_core::membership::Membership;
 use pasc_core::node::{BackupRequest, Driver, Occurrence, Output, Reach};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::routes::{Route, Routes};
+use pasc_core::service::addresses::front_of;
 use pasc_core::settings::{Peer, Resident, Settings};
 use pasc_host::control::Event;
 use pasc_host::guard::Damaged;
 use pasc_host::machine::End;
 use pasc_inject::framework::watch;
-use pasc_service::addresses::front_of;
 use pasc_vm::process::Batch;
 
 /// What the driver keeps for one run of a node.
@@ -56,7 +56,7 @@ impl Ports {
         }
         for resident in residents
             .iter()
-            .filter(|it| pasc_service::is_replicated(&it.origin.program))
+            .filter(|it| pasc_core::service::is_replicated(&it.origin.program))
         {
             routes.insert(front_of(&resident.address()).as_bytes(), Route::Front);
         }

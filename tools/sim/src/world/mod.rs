@@ -32,7 +32,7 @@ use crate::random::Random;
 use crate::schedule::Schedule;
 use crate::story::Story;
 use net::Net;
-use pasc_compare::Builds;
+use pasc_run::compare::Builds;
 use pasc_vm::verify::Verified;
 use queue::{Event, Frames, Queue};
 use std::collections::HashMap;

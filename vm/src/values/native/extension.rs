@@ -2,9 +2,9 @@
 
 use super::{Words, read};
 use crate::base::error::{ErrorCode, Stop};
+use crate::extension::Error;
 use crate::memory::{Memory, Role};
 use crate::values::bytes;
-use pasc_extension::Error;
 
 pub(super) fn extension<R: Role>(
     memory: &mut Memory<'_, R>,

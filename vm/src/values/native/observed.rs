@@ -2,8 +2,8 @@
 
 use super::{Words, read};
 use crate::base::error::Stop;
+use crate::extension::observer::{self, Shown};
 use crate::memory::{Memory, Role};
-use pasc_extension::observer::{self, Shown};
 
 pub(super) fn reach<R: Role>(memory: &mut Memory<'_, R>, [offset, ..]: Words) -> Result<u64, Stop> {
     if is_first(memory) {

@@ -3,10 +3,10 @@
 use super::describe::Request;
 use super::{NodeSupport, plan, recorded};
 use crate::cli::mode::ModeName;
+use crate::compare::{Builds, Effort};
 use crate::coverage::Coverage;
 use crate::load;
 use crate::run::{Snapshots, Tools, Transcript, When, run_watched};
-use pasc_compare::{Builds, Effort};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_console::review::Review;

@@ -2,6 +2,7 @@
 
 use super::describe::Request;
 use crate::folder::canonical;
+use crate::snapshots::expected::{FORMAT, Header, Source};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
 use pasc_console::report::quoted;
@@ -9,7 +10,6 @@ use pasc_job::file::{self, JobFile};
 use pasc_job::job::Job;
 use pasc_job::options::files::FileArgs;
 use pasc_job::options::{JobArgs, RecordedArgs, words};
-use pasc_snapshots::expected::{FORMAT, Header, Source};
 use pasc_traces::jsonl::is_trace;
 use std::path::{Path, PathBuf};
 

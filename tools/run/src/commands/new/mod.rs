@@ -8,6 +8,8 @@ mod explained;
 use crate::cli::files::FileArgs;
 use crate::cli::run::{SavedTrace, relative};
 use crate::sample::{COPIED_RECORDS, Request};
+use crate::snapshots::expected::{Format, Header};
+use crate::snapshots::listing;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, count_grouped, quoted, say};
@@ -15,8 +17,6 @@ use pasc_console::unfinished::Unfinished;
 use pasc_job::file::{self, keys, patterns};
 use pasc_job::options::words;
 use pasc_lang::SourceFile;
-use pasc_snapshots::expected::{Format, Header};
-use pasc_snapshots::listing;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 

@@ -1,9 +1,9 @@
 //! A compiled program with its tests, and the unoptimised build that they are compared with.
 
 use crate::cli::mode::ModeName;
+use crate::compare::{Builds, Effort, Tally};
 use crate::load;
 use crate::test::{FailedTest, compare, run_script};
-use pasc_compare::{Builds, Effort, Tally};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_lang::SourceFile;

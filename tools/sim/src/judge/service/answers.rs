@@ -10,7 +10,7 @@ use crate::check::history::Wrong;
 use crate::judge::{Answered, Context, Excuse, Finding, Nodes, Origin, Question, Ruling};
 use crate::judge::{seconds, violation};
 use crate::service::Request;
-use pasc_service::calls::{Answer, Outcome};
+use pasc_core::service::calls::{Answer, Outcome};
 
 #[derive(Default)]
 pub(super) struct Answers {

@@ -1,6 +1,6 @@
 //! Every state that any member of a service has had, as a tree of *points*. A sound service never branches.
 
-use pasc_service::{Step, Version};
+use pasc_core::service::{Step, Version};
 use pasc_vm::Options;
 use pasc_vm::limits::Limits;
 

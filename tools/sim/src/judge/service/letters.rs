@@ -3,7 +3,7 @@
 use super::ServiceJudge;
 use crate::check::history::Wrong;
 use crate::judge::{Answered, Context, Ruling, violation};
-use pasc_service::calls::Mail;
+use pasc_core::service::calls::Mail;
 use std::collections::HashSet;
 
 /// The letters that were read: their mailbox, their index in it, and the point at which they were sent.

@@ -4,9 +4,9 @@ use super::history::{Change, History, Point, Switch};
 use crate::config::ModeName;
 use crate::label;
 use crate::service::{Service, Version};
+use pasc_core::service::Step;
+use pasc_core::service::calls::Outcome;
 use pasc_host::machine::{End, Machine, Restoring, verified};
-use pasc_service::Step;
-use pasc_service::calls::Outcome;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::{Batch, Input, Outputs};
@@ -269,7 +269,7 @@ impl Model {
                     error.code.code(),
                     error.code
                 ));
-                let answer = pasc_service::failure_answer(machine);
+                let answer = pasc_core::service::failure_answer(machine);
                 return Ok((Outcome::Failed, 0, comparable_failure(&answer)));
             }
             (Some(End::Refused(_)), _) => Outcome::Refused,

@@ -10,8 +10,8 @@ use super::service::history::{Change, Point, ROOT, Switch};
 use super::*;
 use crate::service::{Request, Service, Version};
 use pasc_core::header::build_frame;
-use pasc_service::Step;
-use pasc_service::calls::{Answer, Outcome};
+use pasc_core::service::Step;
+use pasc_core::service::calls::{Answer, Outcome};
 use pasc_vm::{Options, Program};
 
 const SECOND: u64 = 1_000_000;

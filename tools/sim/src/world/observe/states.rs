@@ -4,11 +4,11 @@ use super::World;
 use crate::cluster::template::Path;
 use crate::config::When;
 use crate::judge::{ClusterEvent, Event, ProcessEvent};
-use pasc_compare::{Skip, Verdict};
 use pasc_core::error::Halt;
 use pasc_host::machine::Machine;
 use pasc_inject::catch_quietly;
 use pasc_inject::framework::watch;
+use pasc_run::compare::{Skip, Verdict};
 use pasc_vm::Value;
 
 /// The word of the state that says where the memory in use ends.

@@ -9,9 +9,9 @@ use crate::schedule::Clock;
 use crate::service::Service;
 use crate::service::sample::{Marks, Sample, number, position};
 use crate::world::node::SERVICE_DATE;
+use pasc_core::service::saved::Advance;
+use pasc_core::service::{Step, Version, module};
 use pasc_host::machine::Machine;
-use pasc_service::saved::Advance;
-use pasc_service::{Step, Version, module};
 use std::collections::HashMap;
 
 pub(super) struct Atlas<'c> {
@@ -74,7 +74,7 @@ impl<'c> Atlas<'c> {
         }
         // Only a switch makes a state that no entry of the log has led to.
         let (parent, time) = self.by_position.remove(&position(machine)?)?;
-        let active = pasc_service::active_version(machine).ok()??;
+        let active = pasc_core::service::active_version(machine).ok()??;
         let point = self.add_switch(parent, &active, time, at)?;
         self.by_digest.insert(digest, point);
         let arrival = match parent {

@@ -8,9 +8,9 @@ use crate::judge::{Event, ServiceEvent};
 use crate::log::Sort;
 use crate::service::Request;
 use crate::world::faults::end_exposure;
-use pasc_service::addresses::front_of;
-use pasc_service::bundle;
-use pasc_service::calls::Call;
+use pasc_core::service::addresses::front_of;
+use pasc_core::service::bundle;
+use pasc_core::service::calls::Call;
 use pasc_vm::process::Outputs;
 
 /// How long a caller waits for an answer, in microseconds.

@@ -23,8 +23,8 @@ use crate::judge::{self, MemberEvent, Origin, ServiceEvent};
 use crate::schedule::Schedule;
 use crate::service::{MAX_CALLS, MAX_MEMBERS, Request, Service};
 use crate::story::Story;
+use pasc_core::service::{Version, is_replicated, offered_version};
 use pasc_core::settings::Resident;
-use pasc_service::{Version, is_replicated, offered_version};
 use pasc_vm::Program;
 use std::collections::BTreeMap;
 
@@ -141,7 +141,7 @@ impl<'c> World<'c> {
         let cluster = self.cluster;
         let mut processes = self.members_of(node);
         let replica = processes.find(|process| cluster.kind_of(*process).is_replicated)?;
-        let gateway = pasc_service::addresses::gateway_of(cluster.address(replica));
+        let gateway = pasc_core::service::addresses::gateway_of(cluster.address(replica));
         Some((replica, *cluster.directory.get(&gateway)?))
     }
 

@@ -11,8 +11,8 @@ use pasc_cluster::orders::{Asking, Order, PAUSE};
 use pasc_cluster::remote::from_json;
 use pasc_console::exit::{Code, Failed};
 use pasc_core::header;
+use pasc_core::service::addresses::{front_of, server_of};
 use pasc_host::Span;
-use pasc_service::addresses::{front_of, server_of};
 use pasc_vm::Value;
 use pasc_vm::process::Outputs;
 

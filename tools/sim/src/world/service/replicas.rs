@@ -8,11 +8,11 @@ use crate::log::Sort;
 use crate::service::sample::{number, refusal};
 use pasc_core::header;
 use pasc_core::instance::Instance;
+use pasc_core::service::calls::{Answer, Outcome};
 use pasc_host::control::{Control, HOST};
 use pasc_host::machine::Machine;
 use pasc_host::timers::Timers;
 use pasc_inject::framework::watch;
-use pasc_service::calls::{Answer, Outcome};
 use pasc_vm::process::{Batch, Outputs};
 
 const PAGE_WORDS: u64 = 64;

@@ -17,8 +17,8 @@ use crate::world::shell::{BACKUP, DUMP, Source};
 use crate::world::start::DIRECTORY;
 use pasc_backup::commands::{Choices, Findings};
 use pasc_backup::differences::Difference;
+use pasc_core::service::addresses::replica_of_server;
 use pasc_core::storage::directory::RESTORING;
-use pasc_service::addresses::replica_of_server;
 use std::collections::BTreeMap;
 use std::path::Path;
 

@@ -2,7 +2,7 @@
 
 use super::World;
 use crate::judge::service::{Fate, Stage};
-use pasc_service::calls::{ACKNOWLEDGE, Answer, Call, MAILBOX, Mail};
+use pasc_core::service::calls::{ACKNOWLEDGE, Answer, Call, MAILBOX, Mail};
 use pasc_vm::program::marks::Marks;
 
 /// Tells the ids of workers from those of callers.

@@ -1,0 +1,25 @@
+//! The driver of a run: every command that gives files to a program uses it.
+//!
+//! ```text
+//! options + job file ─► Job ─► Plan ─► Feed ─► Schedule ⇄ machines ─► Printer ─► stdout and result files
+//! ```
+//!
+//! [`world`] runs two instances of these stages side by side, and commits the results only if they agree and there is no doubt.
+//! [`replay`] runs one, for tools that only need to know what the machine gets. Only pasc's own crates use this one.
+
+pub mod code_check;
+mod commit;
+pub mod doubts;
+pub mod feed;
+pub mod file;
+pub mod job;
+pub mod limits;
+pub mod machine;
+pub mod options;
+pub mod plan;
+pub mod printer;
+pub mod replay;
+pub mod resume;
+pub mod schedule;
+pub mod state;
+pub mod world;

@@ -1,0 +1,209 @@
+//! Flips bits in the *host*, the part of a node around the two lanes, and checks that no acknowledged write is lost.
+//!
+//! Each fault gets new nodes that run `store.pasc`. Runs without a fault first list the system calls that each thread
+//! makes; these are the moments at which faults happen. A seed gives mostly the same faults, but threads and the allocator
+//! do not repeat exactly.
+
+mod activity;
+mod calls;
+mod client;
+mod cluster;
+mod draw;
+mod fault;
+mod memory;
+mod report;
+pub(crate) mod sandbox;
+mod service;
+mod slots;
+mod threads;
+mod trial;
+
+pub use fault::Fault;
+pub(crate) use memory::start_of_stack;
+pub use report::{Outcome, Report, Run, Target};
+
+use crate::ModeName;
+use crate::framework::workers::Workers;
+use crate::native::error::NativeError;
+use cluster::Server;
+use draw::Survey;
+use fault::Activity;
+use pasc_traces::random::Random;
+use pasc_vm::seeded::mix;
+use slots::{Slot, Slots};
+use std::fmt::Display;
+use std::path::PathBuf;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+use trial::Choice;
+
+/// A node that neither answers nor exits for this long hangs for good. Its watchdog needs about ten seconds.
+const PATIENCE: Duration = Duration::from_secs(45);
+/// How many runs may be waiting, besides those that are busy.
+const MAX_WAITING: usize = 64;
+/// How many runs in a row may end without a fault.
+const MAX_MISSED: u32 = 30;
+const WORKER_STACK_BYTES: usize = 1 << 20;
+
+/// Which nodes to test.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Settings {
+    /// The `pasc` executable under test, as an absolute path.
+    pub executable: PathBuf,
+    /// The mode of the nodes' processes.
+    pub mode: ModeName,
+    /// Whether the node is one of three, or alone.
+    pub is_member: bool,
+    /// Whether the three are a replicated service, which is hit during deploys, copies and healing.
+    pub is_service: bool,
+    /// The only target to hit.
+    pub only: Option<Target>,
+    /// The seed for drawing faults.
+    pub seed: u64,
+    /// How many runs may be busy at once.
+    pub threads: usize,
+}
+
+impl Settings {
+    /// A single node, all targets, and one run at a time.
+    pub fn new(executable: PathBuf, mode: ModeName) -> Settings {
+        Settings {
+            executable,
+            mode,
+            is_member: false,
+            is_service: false,
+            only: None,
+            seed: 0,
+            threads: 1,
+        }
+    }
+
+    /// How many nodes each run has.
+    pub fn nodes(&self) -> usize {
+        if self.is_member || self.is_service {
+            3
+        } else {
+            1
+        }
+    }
+}
+
+/// Injects `samples` faults, and tells `progress` how many are done.
+///
+/// Unless the user is root, this moves the process into a new user namespace, for which it must have only one thread.
+pub fn run(
+    settings: &Settings,
+    samples: usize,
+    progress: &(dyn Fn(u64) + Sync),
+) -> Result<Report, NativeError> {
+    let server = prepare(settings)?;
+    let activities = Vec::from_iter(
+        Activity::ALL
+            .into_iter()
+            .filter(|it| it.0.is_of_service() == settings.is_service),
+    );
+    let survey = in_sandboxes(settings, activities.len(), |index, slot| {
+        let activity = activities[index].0;
+        Ok((activity, trial::survey(&server, &slot.take(), activity)?))
+    })?;
+    let survey = Survey::from_iter(survey);
+    let (done, missed) = (AtomicU64::new(0), AtomicU64::new(0));
+    let runs = in_sandboxes(settings, samples, |index, slots| {
+        let mut random = Random(mix(settings.seed) ^ mix(!(index as u64)));
+        let target = settings
+            .only
+            .unwrap_or_else(|| draw::target(settings.is_service, &mut random));
+        let run = until_hit(slots, |slot| {
+            let mut random = Random(random.word());
+            let run = match draw::schedule(&survey, target, &mut random) {
+                Some(schedule) => {
+                    trial::inject(&server, slot, schedule, Choice::Drawn(target, random))?
+                }
+                None => None,
+            };
+            missed.fetch_add(run.is_none().into(), Ordering::Relaxed);
+            Ok(run)
+        })?;
+        progress(done.fetch_add(1, Ordering::Relaxed) + 1);
+        let why = || {
+            NativeError::NoFault(format!(
+                "the node has nothing to hit in `{}`",
+                target.name()
+            ))
+        };
+        Ok((target, run.ok_or_else(why)?))
+    })?;
+    let missed = missed.into_inner();
+    Ok(Report { runs, missed })
+}
+
+/// Injects one fault, in each of `times` runs. The remark on [`run`] applies.
+pub fn replay(settings: &Settings, fault: &Fault, times: usize) -> Result<Vec<Run>, NativeError> {
+    let settings = &Settings {
+        is_service: fault.schedule.activity.is_of_service(),
+        ..settings.clone()
+    };
+    let server = prepare(settings)?;
+    in_sandboxes(settings, times, |_, slots| {
+        let inject = |slot: &Slot| {
+            trial::inject(
+                &server,
+                slot,
+                fault.schedule.clone(),
+                Choice::Exact(fault.flip),
+            )
+        };
+        until_hit(slots, inject)?.ok_or_else(|| {
+            NativeError::NoFault(format!(
+                "the node never reaches the moment or place of `{fault}`"
+            ))
+        })
+    })
+}
+
+fn prepare(settings: &Settings) -> Result<Server<'_>, NativeError> {
+    sandbox::become_owner().map_err(unconfined)?;
+    let build = |_, slots: &Slots| match settings.is_service {
+        true => trial::found_service(Server::build(settings)?, &slots.take()),
+        false => Server::build(settings),
+    };
+    Ok(in_sandboxes(settings, 1, build)?.remove(0))
+}
+
+fn until_hit(
+    slots: &Slots,
+    mut attempt: impl FnMut(&Slot) -> Result<Option<Run>, NativeError>,
+) -> Result<Option<Run>, NativeError> {
+    let mut attempts = (0..MAX_MISSED).map(|_| attempt(&slots.take()));
+    attempts.find_map(Result::transpose).transpose()
+}
+
+/// Does `count` jobs on threads that each have a sandbox, and returns their results in order.
+fn in_sandboxes<T: Send>(
+    settings: &Settings,
+    count: usize,
+    job: impl Fn(usize, &Slots) -> Result<T, NativeError> + Sync,
+) -> Result<Vec<T>, NativeError> {
+    let workers = Workers {
+        threads: count.min(settings.threads + MAX_WAITING),
+        stack_bytes: WORKER_STACK_BYTES,
+    };
+    let slots = Slots::new(settings.threads);
+    let mut results: Vec<Option<T>> = (0..count).map(|_| None).collect();
+    let start = |_| {
+        sandbox::enter().map_err(unconfined)?;
+        Ok::<_, NativeError>(|index| job(index, &slots))
+    };
+    workers.run_blocks(&mut results, |_| false, start)?;
+    Ok(results.into_iter().flatten().collect())
+}
+
+pub(crate) fn unconfined(error: std::io::Error) -> NativeError {
+    let advice = "this needs Linux 5.12 and either root or user namespaces; in a container, add `--privileged`";
+    system("confine the processes under test")(format!("{error}; {advice}"))
+}
+
+pub(crate) fn system<E: Display>(what: &'static str) -> impl Fn(E) -> NativeError {
+    move |error| NativeError::System(what, error.to_string())
+}
