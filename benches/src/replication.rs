@@ -3,7 +3,7 @@
 
 use crate::compile_file;
 use pasc_vm::frame::{self, Frame, Header};
-use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process};
+use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Plain, Process};
 use pasc_vm::timer::{self, Order};
 use pasc_vm::{Program, Value, wire};
 use std::cmp::Reverse;
@@ -86,7 +86,7 @@ impl Group {
 #[expect(clippy::large_enum_variant, reason = "a group has few processes")]
 enum Machine {
     Plain(Process<Plain>),
-    Lockstep(Process<Lockstep>),
+    Hardened(Process<Hardened>),
 }
 
 /// One process with its timers.
@@ -100,7 +100,7 @@ struct Host {
 impl Host {
     fn start(program: &Program, options: &Options, is_hardened: bool, is_counted: bool) -> Host {
         let machine = if is_hardened {
-            Machine::Lockstep(Process::start(program, options).expect("the program starts"))
+            Machine::Hardened(Process::start(program, options).expect("the program starts"))
         } else {
             Machine::Plain(Process::start(program, options).expect("the program starts"))
         };
@@ -124,7 +124,7 @@ impl Host {
         let mut sent = Vec::new();
         let mut work = || match &mut self.machine {
             Machine::Plain(process) => handle(process, &input, &mut sent),
-            Machine::Lockstep(process) => handle(process, &input, &mut sent),
+            Machine::Hardened(process) => handle(process, &input, &mut sent),
         };
         match measured {
             Some(measured) if self.is_counted => measured(&mut work),

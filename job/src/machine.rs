@@ -13,7 +13,7 @@ use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::record::stream::{Head, Image, Tail};
 use pasc_vm::recovery::RecoverError;
-use pasc_vm::{Lockstep, Plain, Program, Value};
+use pasc_vm::{Hardened, Plain, Program, Value};
 
 /// The most messages and timers that may follow from one line of a trace or one step of a test. A timer can set
 /// itself again forever.
@@ -45,7 +45,7 @@ pub fn start<'p>(
     let origin = Origin { whose, options };
     Ok(match mode {
         ModeName::Plain => Box::new(Host::<Plain>::start(origin)?),
-        ModeName::Lockstep | ModeName::Sequential => Box::new(Host::<Lockstep>::start(origin)?),
+        ModeName::Hardened => Box::new(Host::<Hardened>::start(origin)?),
     })
 }
 
@@ -59,9 +59,7 @@ pub fn resume<'p>(
     let origin = Origin { whose, options };
     Ok(match mode {
         ModeName::Plain => Box::new(Host::<Plain>::resume(origin, state)?),
-        ModeName::Lockstep | ModeName::Sequential => {
-            Box::new(Host::<Lockstep>::resume(origin, state)?)
-        }
+        ModeName::Hardened => Box::new(Host::<Hardened>::resume(origin, state)?),
     })
 }
 

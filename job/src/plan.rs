@@ -132,7 +132,7 @@ impl Plan {
     pub fn of_trace(subjects: Vec<Subject>, trace: &Path) -> Plan {
         Plan {
             subjects,
-            mode: ModeName::Lockstep,
+            mode: ModeName::Hardened,
             repairs: false,
             fixed_limits: Vec::new(),
             reading: Reading::of_trace(trace),

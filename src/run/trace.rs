@@ -145,7 +145,7 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
                 options: &args.run,
                 seed: None,
             };
-            let (_, plan) = studied.plan(ModeName::Lockstep, load::program)?;
+            let (_, plan) = studied.plan(ModeName::Hardened, load::program)?;
             verify_files(plan.subjects[0].whose(), &plan.reading, args.json)
         }
         TraceCommand::Convert(args) => with_program(&args.program, &args.own, |whose| {

@@ -4,7 +4,7 @@ use crate::common::{content, file, folder, pasc, patched, text};
 use pasc_lang::SourceFile;
 use pasc_lang::codes::CODES;
 use pasc_vm::error::{ErrorCode, Refusal};
-use pasc_vm::trap::TrapKind;
+use pasc_vm::trap::Trap;
 
 /// The wrong program of a page, and the right one, which the page may show as a diff.
 fn programs(page: &str) -> [String; 2] {
@@ -112,7 +112,7 @@ fn without_a_code_all_are_listed() {
 fn machine_codes() -> Vec<(String, &'static str)> {
     let errors = ErrorCode::ALL.iter().map(|code| (code.code(), code.text()));
     let refusals = Refusal::ALL.iter().map(|code| (code.code(), code.text()));
-    let traps = TrapKind::ALL.iter();
+    let traps = Trap::ALL.iter();
     let traps = traps.map(|trap| (format!("T{:02}", trap.code()), trap.text()));
     errors.chain(refusals).chain(traps).collect()
 }

@@ -5,7 +5,7 @@
 
 use pasc_lang::SourceFile;
 use pasc_vm::frame::{self, Header};
-use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process};
+use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Plain, Process};
 use pasc_vm::recovery::{Recovery, Released};
 use pasc_vm::{Program, Value, wire};
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -123,7 +123,7 @@ fn an_acceptor_whose_keys_exist_allocates_nothing_in_any_mode() {
     let program = pasc_lang::compile(&source).unwrap().program;
     let frames = frames(&program);
     steady_state_allocates_nothing::<Plain>(&program, &frames);
-    steady_state_allocates_nothing::<Lockstep>(&program, &frames);
+    steady_state_allocates_nothing::<Hardened>(&program, &frames);
 }
 
 #[test]
@@ -146,7 +146,7 @@ fn an_upgrade_frees_the_old_state_before_its_handler_rewrites_the_new_one() {
         .unwrap();
     BYTES.set(0);
     PEAK_BYTES.set(0);
-    let recovery = Recovery::<Lockstep>::new(&new, &options, &snapshot).unwrap();
+    let recovery = Recovery::<Hardened>::new(&new, &options, &snapshot).unwrap();
     assert!(recovery.is_upgrade());
     recovery.finish(Released::Lost).unwrap();
     // Each lane needs its new copy and a log, both with room to grow. With the old copies, there would be more than six.

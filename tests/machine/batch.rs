@@ -2,7 +2,7 @@
 
 use super::bench::{compile, message};
 use pasc_vm::process::{
-    Batch, End, Handled, Input, Lockstep, Mode, Options, Outputs, Plain, Process,
+    Batch, End, Handled, Hardened, Input, Mode, Options, Outputs, Plain, Process,
 };
 use pasc_vm::record::needs_sync;
 use pasc_vm::timer::{self, Order, Setting, start_input};
@@ -91,12 +91,12 @@ fn a_batch_gives_what_its_inputs_give_one_by_one<M: Mode>() {
 #[test]
 fn a_batch_gives_what_its_inputs_give_one_by_one_in_every_mode() {
     a_batch_gives_what_its_inputs_give_one_by_one::<Plain>();
-    a_batch_gives_what_its_inputs_give_one_by_one::<Lockstep>();
+    a_batch_gives_what_its_inputs_give_one_by_one::<Hardened>();
 }
 
 #[test]
 fn a_batch_ends_where_corruption_is_found() {
-    let mut process = process::<Lockstep>();
+    let mut process = process::<Hardened>();
     let frames = [put(1, 1), get(1), get(1)];
     let inputs = inputs(&frames);
     let mut batch = Batch::default();
@@ -115,7 +115,7 @@ fn a_batch_ends_where_corruption_is_found() {
 
 #[test]
 fn only_records_that_change_the_state_need_a_sync() {
-    let mut process = process::<Lockstep>();
+    let mut process = process::<Hardened>();
     // The second `Get` stores what was there already.
     let frames = [put(1, 1), get(1), get(1), get(2)];
     let mut batch = Batch::default();
@@ -132,7 +132,7 @@ fn only_records_that_change_the_state_need_a_sync() {
 
 #[test]
 fn a_host_finds_the_timers_that_are_set_and_whether_the_process_started() {
-    let mut process = process::<Lockstep>();
+    let mut process = process::<Hardened>();
     assert!(!process.has_started());
     let frames = [start_input().to_vec(), put(3, 1), put(1, 1), put(3, 2)];
     let mut batch = Batch::default();
@@ -156,7 +156,7 @@ fn a_host_finds_the_timers_that_are_set_and_whether_the_process_started() {
 
 #[test]
 fn a_process_says_how_much_memory_it_takes() {
-    let mut process = process::<Lockstep>();
+    let mut process = process::<Hardened>();
     let before = process.memory();
     let frames: Vec<Vec<u8>> = (1..1000).map(|key| put(key, 1)).collect();
     let mut batch = Batch::default();
@@ -193,7 +193,7 @@ fn heartbeats_that_change_volatile_variables_need_no_sync() {
         records: true,
         ..Options::reproducible("self")
     };
-    let mut process = Process::<Lockstep>::start(&raft, &options).unwrap();
+    let mut process = Process::<Hardened>::start(&raft, &options).unwrap();
     let mut batch = Batch::default();
     assert_eq!(process.handle_batch(inputs(&frames), &mut batch), Ok(()));
     let synced: Vec<bool> = Outputs::new(&batch.records).map(needs_sync).collect();

@@ -2,13 +2,13 @@
 
 use super::bench::{Answer, acceptor, give, message, start};
 use pasc_vm::Value;
-use pasc_vm::process::{Failure, Location, Lockstep, Mode};
+use pasc_vm::process::{Failure, Hardened, Location, Mode};
 use pasc_vm::trap::Trap;
 
 #[test]
 #[ignore = "second tier: slow"]
 fn a_flipped_bit_of_one_lanes_code_never_gives_a_wrong_answer() {
-    never_gives_a_wrong_answer::<Lockstep>();
+    never_gives_a_wrong_answer::<Hardened>();
 }
 
 fn never_gives_a_wrong_answer<M: Mode>() {
@@ -71,7 +71,7 @@ fn code_that_no_message_runs_is_compared_now_and_then() {
         "Prepare",
         vec![Value::Int(1), Value::Int(0)],
     )];
-    let mut process = start::<Lockstep>(program, &frames);
+    let mut process = start::<Hardened>(program, &frames);
     // The initial state's code comes first, and no message runs it.
     assert!(process.flip(Location::Code { lane: 1, word: 0 }, 40));
     let last = (2..=2048).find(|ordinal| {

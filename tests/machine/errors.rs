@@ -2,7 +2,7 @@
 
 use super::bench::{Answer, acceptor, acceptor_frames, compile, give, message};
 use pasc_vm::limits::Limits;
-use pasc_vm::process::{Failure, Lockstep, Mode, Options, Plain, Process};
+use pasc_vm::process::{Failure, Hardened, Mode, Options, Plain, Process};
 use pasc_vm::{Program, Value};
 
 /// What each message gives when it may take only so many steps, with the state checked.
@@ -42,11 +42,11 @@ fn answers_within<M: Mode>(program: &Program, frames: &[Vec<u8>], limits: Limits
 fn running_out_of_fuel_anywhere_leaves_the_state_as_it_was_in_every_mode() {
     let program = acceptor();
     let frames = acceptor_frames(program);
-    let whole = answers_with_fuel::<Lockstep>(program, &frames, 100_000);
+    let whole = answers_with_fuel::<Hardened>(program, &frames, 100_000);
     let mut kinds = std::collections::BTreeSet::new();
     for steps in 1..400 {
         let plain = answers_with_fuel::<Plain>(program, &frames, steps);
-        let lockstep = answers_with_fuel::<Lockstep>(program, &frames, steps);
+        let lockstep = answers_with_fuel::<Hardened>(program, &frames, steps);
         assert_eq!(plain, lockstep, "{steps} steps");
         for answer in plain {
             kinds.insert(match answer {
@@ -117,7 +117,7 @@ fn errors<M: Mode>() -> Vec<String> {
 
 #[test]
 fn an_error_names_place_values_and_message_alike_in_every_mode() {
-    let texts = errors::<Lockstep>();
+    let texts = errors::<Hardened>();
     assert_eq!(texts, errors::<Plain>());
     insta::assert_snapshot!(texts.join("\n\n"));
 }
@@ -152,7 +152,7 @@ fn running_out_of_temporary_memory_is_the_same_in_every_mode() {
         let plain = answers_within::<Plain>(&program, &frames, limits);
         assert_eq!(
             plain,
-            answers_within::<Lockstep>(&program, &frames, limits),
+            answers_within::<Hardened>(&program, &frames, limits),
             "{words} words"
         );
         failed += plain
@@ -171,7 +171,7 @@ fn a_state_that_does_not_fit_its_limit_is_refused_at_the_start() {
             state_words: words,
             ..Limits::default()
         };
-        Process::<Lockstep>::start(
+        Process::<Hardened>::start(
             program,
             &Options {
                 limits,

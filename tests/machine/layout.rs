@@ -20,7 +20,7 @@ fn program(variables: &str) -> Program {
 
 fn used_words(program: &Program) -> u64 {
     let mut machine =
-        Machine::start(ModeName::Lockstep, program, &Options::reproducible("p")).unwrap();
+        Machine::start(ModeName::Hardened, program, &Options::reproducible("p")).unwrap();
     machine.handle(
         Input::new(1, 0, &timer::start_input()),
         &mut Batch::default(),
@@ -37,7 +37,7 @@ fn the_revision_decides_on_the_layout_and_the_names_of_variables_do_not() {
     ] {
         let origin = Origin {
             program: program(variables),
-            mode: ModeName::Lockstep,
+            mode: ModeName::Hardened,
             options: Options::reproducible("p"),
         };
         let mut version = pasc_core::service::offered_version(&origin).unwrap();

@@ -1,13 +1,13 @@
 //! Migrations run exactly once, and going back either keeps the meaning of the data or is refused.
 
 use super::bench::{compile, message};
-use pasc_vm::process::{Batch, End, Input, Lockstep, Options, Process};
+use pasc_vm::process::{Batch, End, Hardened, Input, Options, Process};
 use pasc_vm::recovery::{Recovery, Released};
 use pasc_vm::upgrade::force_rollback;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
 
-struct Deployed(Process<Lockstep>);
+struct Deployed(Process<Hardened>);
 
 fn options() -> Options {
     let mut options = Options::reproducible("self");

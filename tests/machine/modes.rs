@@ -7,7 +7,7 @@ use crate::common::{in_home, root};
 use pasc_host::trace::{Host, Origin, start_before};
 use pasc_lang::SourceFile;
 use pasc_traces::{Reader, Record, Whose};
-use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential};
+use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Plain, Process};
 use pasc_vm::recovery::{Recovery, Released};
 use pasc_vm::{Program, timer};
 
@@ -119,8 +119,7 @@ fn outputs_state_and_records_of_every_example_are_the_same_in_every_mode_and_bui
         assert!(inputs.len() >= 8, "{name}");
         let plain = run::<Plain>(&program, &name, &inputs);
         assert!(plain.counts[0] >= 8, "{name} handles {:?}", plain.counts);
-        assert_eq!(run::<Lockstep>(&program, &name, &inputs), plain, "{name}");
-        assert_eq!(run::<Sequential>(&program, &name, &inputs), plain, "{name}");
+        assert_eq!(run::<Hardened>(&program, &name, &inputs), plain, "{name}");
         let state: Vec<u8> = plain
             .state
             .iter()
@@ -184,7 +183,7 @@ fn every_example_recovers_from_a_snapshot_after_any_message_in_every_mode() {
         let program = compile(&name);
         let inputs = inputs(&program, &name);
         recovers_from_everywhere::<Plain>(&program, &name, &inputs);
-        recovers_from_everywhere::<Lockstep>(&program, &name, &inputs);
+        recovers_from_everywhere::<Hardened>(&program, &name, &inputs);
     }
 }
 

@@ -1,7 +1,7 @@
 //! Snapshots and redo records: what comes back is what was there, or nothing.
 
 use super::bench::{acceptor, acceptor_frames, compile, give};
-use pasc_vm::process::{Input, Lockstep, Mode, Options, Plain, Process};
+use pasc_vm::process::{Hardened, Input, Mode, Options, Plain, Process};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 
 fn options() -> Options {
@@ -70,12 +70,12 @@ fn a_snapshot_and_the_records_after_it_give_the_live_state<M: Mode>() {
 #[test]
 fn a_snapshot_and_the_records_after_it_give_the_live_state_in_every_mode() {
     a_snapshot_and_the_records_after_it_give_the_live_state::<Plain>();
-    a_snapshot_and_the_records_after_it_give_the_live_state::<Lockstep>();
+    a_snapshot_and_the_records_after_it_give_the_live_state::<Hardened>();
 }
 
 #[test]
 fn snapshots_and_records_are_the_same_in_every_mode() {
-    let (plain, lockstep) = (history::<Plain>(), history::<Lockstep>());
+    let (plain, lockstep) = (history::<Plain>(), history::<Hardened>());
     assert!(plain.records == lockstep.records);
     assert!(plain.snapshots == lockstep.snapshots);
 }
@@ -84,11 +84,11 @@ fn snapshots_and_records_are_the_same_in_every_mode() {
 fn a_restored_process_goes_on_like_the_one_that_was_not_interrupted() {
     let program = acceptor();
     let frames = acceptor_frames(program);
-    let mut whole: Process<Lockstep> = Process::start(program, &options()).unwrap();
+    let mut whole: Process<Hardened> = Process::start(program, &options()).unwrap();
     for (index, frame) in frames.iter().enumerate() {
         let snapshot = whole.snapshot().unwrap();
         let released = Released::UpTo(whole.epoch());
-        let recovery = Recovery::<Lockstep>::new(program, &options(), &snapshot).unwrap();
+        let recovery = Recovery::<Hardened>::new(program, &options(), &snapshot).unwrap();
         let mut restored = recovery.finish(released).unwrap();
         let ordinal = index as u64 + 1;
         assert_eq!(
@@ -100,14 +100,14 @@ fn a_restored_process_goes_on_like_the_one_that_was_not_interrupted() {
 }
 
 fn new_error(snapshot: &[u8]) -> RecoverError {
-    let recovery = Recovery::<Lockstep>::new(acceptor(), &options(), snapshot);
+    let recovery = Recovery::<Hardened>::new(acceptor(), &options(), snapshot);
     recovery.err().expect("the snapshot is refused")
 }
 
 #[test]
 #[ignore = "second tier: slow"]
 fn every_flipped_bit_and_cut_of_a_snapshot_or_record_is_refused() {
-    let history = history::<Lockstep>();
+    let history = history::<Hardened>();
     let snapshot = &history.snapshots[0];
     for bit in 0..snapshot.len() * 8 {
         let mut flipped = snapshot.clone();
@@ -126,7 +126,7 @@ fn every_flipped_bit_and_cut_of_a_snapshot_or_record_is_refused() {
     }
     let record = &history.records[0];
     for bit in 0..record.len() * 8 {
-        let mut recovery = Recovery::<Lockstep>::new(acceptor(), &options(), snapshot).unwrap();
+        let mut recovery = Recovery::<Hardened>::new(acceptor(), &options(), snapshot).unwrap();
         let mut flipped = record.clone();
         flipped[bit / 8] ^= 1 << (bit % 8);
         let damaged = Err(RecoverError::Data(RecoveryError::Damaged));
@@ -142,9 +142,9 @@ fn every_flipped_bit_and_cut_of_a_snapshot_or_record_is_refused() {
 
 #[test]
 fn a_gap_a_forgotten_promise_and_a_strange_program_are_refused() {
-    let history = history::<Lockstep>();
+    let history = history::<Hardened>();
     let begin =
-        || Recovery::<Lockstep>::new(acceptor(), &options(), &history.snapshots[0]).unwrap();
+        || Recovery::<Hardened>::new(acceptor(), &options(), &history.snapshots[0]).unwrap();
     let gap = RecoveryError::Gap {
         state: 1,
         record: 2,
@@ -169,7 +169,7 @@ fn a_gap_a_forgotten_promise_and_a_strange_program_are_refused() {
     assert!(begin().finish(Released::Lost).is_ok());
 
     let other = compile("other.pasc", "state { n: int = 0 }\n");
-    let strange = Recovery::<Lockstep>::new(&other, &options(), &history.snapshots[0]);
+    let strange = Recovery::<Hardened>::new(&other, &options(), &history.snapshots[0]);
     let Err(RecoverError::Upgrade(problems)) = strange else {
         panic!("the state is of another program");
     };
@@ -200,5 +200,5 @@ fn what_a_host_spoils_is_gone_and_nothing_else<M: Mode>() {
 #[test]
 fn what_a_host_spoils_is_gone_and_nothing_else_in_every_mode() {
     what_a_host_spoils_is_gone_and_nothing_else::<Plain>();
-    what_a_host_spoils_is_gone_and_nothing_else::<Lockstep>();
+    what_a_host_spoils_is_gone_and_nothing_else::<Hardened>();
 }

@@ -4,10 +4,10 @@ use crate::common::{content, file, folder, pasc, text};
 use pasc_host::timers::Timers;
 use pasc_lang::SourceFile;
 use pasc_vm::frame::{Frame, Header, build};
-use pasc_vm::peers::introduction;
-use pasc_vm::process::{Batch, End, Input, Lockstep, Options, Outputs, Process};
+use pasc_vm::process::{Batch, End, Hardened, Input, Options, Outputs, Process};
 use pasc_vm::recovery::{Recovery, Released};
 use pasc_vm::timer::start_input;
+use pasc_vm::versions::introduction;
 use pasc_vm::{Program, Value, wire};
 use std::collections::VecDeque;
 
@@ -31,7 +31,7 @@ fn version(example: &str, changes: &[(&str, &str)]) -> Program {
 struct Member {
     address: String,
     program: Program,
-    process: Process<Lockstep>,
+    process: Process<Hardened>,
     timers: Timers,
     ordinal: u64,
     snapshot: Vec<u8>,
@@ -72,7 +72,7 @@ struct Processes {
 
 impl Processes {
     fn add(&mut self, address: &str, program: &Program) {
-        let mut process: Process<Lockstep> =
+        let mut process: Process<Hardened> =
             Process::start(program, &Member::options(address)).unwrap();
         self.members.push(Member {
             address: address.to_owned(),

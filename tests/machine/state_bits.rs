@@ -1,8 +1,8 @@
 //! Every bit of every word of the state, in either copy.
 
 use super::bench::{Answer, compile, give, looks_valid, message, start};
-use pasc_vm::process::{Failure, Location, Lockstep, Mode, Plain};
-use pasc_vm::state::ROOT;
+use pasc_vm::abi::ROOT;
+use pasc_vm::process::{Failure, Hardened, Location, Mode, Plain};
 use pasc_vm::trap::Trap;
 use pasc_vm::{Program, Value};
 
@@ -73,7 +73,7 @@ fn writes(program: &Program) -> Vec<Vec<u8>> {
 #[test]
 #[ignore = "second tier: slow"]
 fn a_flipped_bit_of_the_state_traps_the_message_that_reads_it_in_lockstep() {
-    traps_whoever_reads_a_flipped_bit::<Lockstep>();
+    traps_whoever_reads_a_flipped_bit::<Hardened>();
 }
 
 /// The address of the word that holds the address behind the last word in use.
@@ -142,7 +142,7 @@ fn a_flipped_bit_of_what_the_machine_itself_remembers_never_gives_a_wrong_answer
     let give_later = |process: &mut _| -> Vec<Answer> {
         let inputs = later.iter().enumerate();
         inputs
-            .map(|(index, frame)| give::<Lockstep>(process, ordinal + index as u64, frame))
+            .map(|(index, frame)| give::<Hardened>(process, ordinal + index as u64, frame))
             .collect()
     };
     let right = give_later(&mut start(&program, &frames));
@@ -178,7 +178,7 @@ fn a_flipped_bit_of_what_the_machine_itself_remembers_never_gives_a_wrong_answer
 fn a_difference_between_the_copies_is_a_state_trap() {
     let program = compile("rows.pasc", SOURCE);
     let frames = writes(&program);
-    let mut process = start::<Lockstep>(&program, &frames);
+    let mut process = start::<Hardened>(&program, &frames);
     process.flip(
         Location::State {
             copy: 1,

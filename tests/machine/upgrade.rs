@@ -1,7 +1,7 @@
 //! A state outlives its program: other versions take it over, or say why not.
 
 use super::bench::{compile, message};
-use pasc_vm::process::{Batch, Input, Lockstep, Mode, Options, Outputs, Plain, Process};
+use pasc_vm::process::{Batch, Hardened, Input, Mode, Options, Outputs, Plain, Process};
 use pasc_vm::recovery::{RecoverError, Recovery, Released};
 use pasc_vm::timer::Order;
 use pasc_vm::upgrade::{Fate, Plan, Schema};
@@ -152,22 +152,22 @@ fn a_state_is_taken_over<M: Mode>() {
 #[test]
 fn a_state_is_taken_over_in_every_mode() {
     a_state_is_taken_over::<Plain>();
-    a_state_is_taken_over::<Lockstep>();
+    a_state_is_taken_over::<Hardened>();
 }
 
 #[test]
 fn code_alone_may_change_without_an_upgrade() {
     let first = compile("bank.pasc", FIRST);
     let changed = compile("bank.pasc", &FIRST.replace("paid += at", "paid += 2 * at"));
-    let (snapshot, _) = history::<Lockstep>(&first);
-    let recovery = Recovery::<Lockstep>::new(&changed, &options(), &snapshot).unwrap();
+    let (snapshot, _) = history::<Hardened>(&first);
+    let recovery = Recovery::<Hardened>::new(&changed, &options(), &snapshot).unwrap();
     assert!(!recovery.is_upgrade() && recovery.finish(Released::Lost).is_ok());
 }
 
 #[test]
 fn what_would_be_lost_is_refused_with_a_reason() {
     let first = compile("bank.pasc", FIRST);
-    let (snapshot, _) = history::<Lockstep>(&first);
+    let (snapshot, _) = history::<Hardened>(&first);
     for (old, new, reason) in [
         (
             "paid",
@@ -217,7 +217,7 @@ fn what_would_be_lost_is_refused_with_a_reason() {
             },
         );
         let program = compile("bank.pasc", &text);
-        let recovery = Recovery::<Lockstep>::new(&program, &options(), &snapshot);
+        let recovery = Recovery::<Hardened>::new(&program, &options(), &snapshot);
         match recovery.err() {
             None => assert!(reason.is_empty(), "{new}"),
             Some(RecoverError::Upgrade(problems)) => {
@@ -288,5 +288,5 @@ fn maps_are_read_with_another_hash_key<M: Mode>() {
 #[test]
 fn maps_of_state_and_parameters_are_read_after_recovery_and_upgrade_in_every_mode() {
     maps_are_read_with_another_hash_key::<Plain>();
-    maps_are_read_with_another_hash_key::<Lockstep>();
+    maps_are_read_with_another_hash_key::<Hardened>();
 }

@@ -2,7 +2,7 @@
 
 use super::bench::{Answer, compile, give, message};
 use pasc_vm::limits::Limits;
-use pasc_vm::process::{Failure, Lockstep, Options, Process};
+use pasc_vm::process::{Failure, Hardened, Options, Process};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -24,7 +24,7 @@ fn the_heartbeat_is_odd_while_a_message_is_handled_and_even_in_between() {
         heartbeat: Some(heartbeat.clone()),
         ..Options::reproducible("self")
     };
-    let mut process: Process<Lockstep> = Process::start(&program, &options).unwrap();
+    let mut process: Process<Hardened> = Process::start(&program, &options).unwrap();
     assert_eq!(heartbeat.load(Ordering::Relaxed), 0);
     let frame = message(&program, "Spin", vec![]);
     let worker = std::thread::spawn(move || give(&mut process, 1, &frame));

@@ -3,7 +3,7 @@
 use crate::common::{command, content, file, folder, pasc, root, text};
 use pasc_lang::SourceFile;
 use pasc_testing::listing;
-use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Outputs, Plain, Process};
+use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Outputs, Plain, Process};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::timer::Order;
 use pasc_vm::{Program, frame};
@@ -77,12 +77,12 @@ fn a_damaged_timer_of_the_first_release_is_not_repaired() {
     let timers: Vec<_> = inputs.filter(|input| input.starts_with(b"PSCT")).collect();
     assert_eq!(timers.len(), 4);
     for timer in timers {
-        let converted = pasc_vm::legacy::firing(&program, &timer).unwrap();
-        assert_eq!(pasc_vm::legacy::firing(&program, &converted), None);
+        let converted = pasc_vm::released::firing(&program, &timer).unwrap();
+        assert_eq!(pasc_vm::released::firing(&program, &converted), None);
         for bit in 0..8 * timer.len() {
             let mut damaged = timer.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
-            assert_eq!(pasc_vm::legacy::firing(&program, &damaged), None);
+            assert_eq!(pasc_vm::released::firing(&program, &damaged), None);
         }
     }
 }
@@ -117,7 +117,7 @@ fn snapshots_and_records_give_the_whole_state_and_take_new_records() {
             let mut records = bytes(release, "state/records");
             let mut plain = recover::<Plain>(&program, &snapshot, &records).unwrap();
             assert_eq!(state(&program, &mut plain), expected, "{release}");
-            let mut process = recover::<Lockstep>(&program, &snapshot, &records).unwrap();
+            let mut process = recover::<Hardened>(&program, &snapshot, &records).unwrap();
             assert_eq!(state(&program, &mut process), expected, "{release}");
 
             let armed = process.armed_timers().unwrap();
@@ -132,7 +132,7 @@ fn snapshots_and_records_give_the_whole_state_and_take_new_records() {
             let after = state(&program, &mut process);
             assert!(after.starts_with("state { notes: {}, "), "{after}");
             for snapshot in [snapshot, process.snapshot().unwrap()] {
-                let mut again = recover::<Lockstep>(&program, &snapshot, &records).unwrap();
+                let mut again = recover::<Hardened>(&program, &snapshot, &records).unwrap();
                 assert_eq!(state(&program, &mut again), after, "{release}");
             }
         }
@@ -194,7 +194,7 @@ fn state_of_the_first_release_is_refused_by_a_program_with_other_variables() {
         bytes("c1da7af", "state/records"),
     );
     for (index, other) in others.into_iter().enumerate() {
-        let refusal = recover::<Lockstep>(&compile(other), &snapshot, &records).err();
+        let refusal = recover::<Hardened>(&compile(other), &snapshot, &records).err();
         assert_eq!(
             refusal,
             Some(RecoverError::Data(RecoveryError::Program)),

@@ -17,7 +17,7 @@ mod tokens;
 use corpus::Corpus;
 use dice::Dice;
 use pasc_vm::error::ErrorCode;
-use pasc_vm::process::{Failure, Input, Lockstep, Options, Process};
+use pasc_vm::process::{Failure, Hardened, Input, Options, Process};
 use tally::Tally;
 
 #[test]
@@ -88,7 +88,7 @@ fn an_error_before_the_first_register_is_written_is_no_trap() {
     );
     let program = pasc_lang::compile(&source).unwrap().program;
     let frame = corpus::frame(&program, &mut Dice::new(1, 1));
-    let mut process: Process<Lockstep> =
+    let mut process: Process<Hardened> =
         Process::start(&program, &Options::reproducible(corpus::OWN_ADDRESS)).unwrap();
     let answer = process.handle(&Input::new(1, 0, &frame));
     let Err(Failure::Error(error)) = answer else {

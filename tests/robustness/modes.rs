@@ -7,7 +7,7 @@ use super::tally::Tally;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{
-    Failure, Handled, Input, Lockstep, Mode, Options, Plain, Process, StartError,
+    Failure, Handled, Hardened, Input, Mode, Options, Plain, Process, StartError,
 };
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::verify::Verified;
@@ -87,7 +87,7 @@ pub(crate) struct Case<'c> {
 /// not start.
 pub(crate) fn in_all(case: &Case, tally: &mut Tally) -> Option<()> {
     let plain = in_one::<Plain>(case, tally);
-    let lockstep = in_one::<Lockstep>(case, tally);
+    let lockstep = in_one::<Hardened>(case, tally);
     let (Ok(plain), Ok(lockstep)) = (&plain, &lockstep) else {
         let budget = [&plain, &lockstep]
             .iter()

@@ -5,13 +5,13 @@ use super::dice::Dice;
 use super::modes::{Case, traps};
 use super::tally::Tally;
 use super::{mutate, programs};
-use pasc_vm::process::{Input, Lockstep, Mode, Plain, Process};
+use pasc_vm::process::{Hardened, Input, Mode, Plain, Process};
 use pasc_vm::recovery::{Recovery, Released};
 
 /// A process runs; what it leaves is damaged, and a new one made of it in some mode.
 pub(crate) fn case(corpus: &Corpus, dice: &mut Dice, tally: &mut Tally) {
     let case = programs::case(corpus.program(dice), dice, false);
-    let Ok(mut source) = Process::<Lockstep>::start_verified(case.program, &case.options) else {
+    let Ok(mut source) = Process::<Hardened>::start_verified(case.program, &case.options) else {
         tally.count("programs not started");
         return;
     };
@@ -42,7 +42,7 @@ pub(crate) fn case(corpus: &Corpus, dice: &mut Dice, tally: &mut Tally) {
     }
     let recovered = match dice.below(3) {
         0 => recover::<Plain>(&case, &snapshot, &records, tally),
-        _ => recover::<Lockstep>(&case, &snapshot, &records, tally),
+        _ => recover::<Hardened>(&case, &snapshot, &records, tally),
     };
     if intact {
         assert_eq!(recovered, source.state().ok(), "what is intact recovers");

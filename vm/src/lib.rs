@@ -49,12 +49,13 @@ pub mod mirror;
 #[cfg(pasc_probe)]
 pub mod probe;
 
-pub use base::{cores, error, limits, seeded, trap};
-pub use codec::{frame, timer, versions, wire};
+pub use base::{check, cores, error, limits, seeded, trap};
+pub use codec::{end, frame, timer, versions, wire};
 pub use process::recovery::{self, Recovery};
-pub use process::{Batch, Failure, Hardened, Input, Lockstep, Options, Plain, Process, Sequential};
+pub use process::{Batch, Extent, Failure, Hardened, Input, Options, Plain, Process};
 pub use program::{Program, file, float::Float, host_value::Value, types};
-pub use storage::upgrade;
+pub use program::{abi, assemble, disassemble, instructions, natives, packing, signature, verify};
+pub use storage::{released, upgrade};
 
 pub mod record {
     //! Redo records and snapshots: the bytes that a host stores.
@@ -79,17 +80,4 @@ pub const DISPATCH: &str = if cfg!(pasc_threaded) {
     "stepped"
 } else {
     "match"
-};
-
-// Paths that embedders rarely need. `instructions` and `natives` are for our own crates; the others are released, and stay.
-pub use {
-    base::check,
-    codec::end,
-    codec::versions as peers,
-    process::Extent,
-    program::{abi as bytes, abi as map, abi as state, host_value as value},
-    program::{
-        assemble, disassemble, instructions, isa, native, natives, packing, signature, verify,
-    },
-    storage::released as legacy,
 };

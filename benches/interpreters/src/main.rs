@@ -7,7 +7,7 @@
 use cpu_time::ThreadTime;
 use pasc_benches::machine::{Machine, result};
 use pasc_benches::works::{PROGRAMS, ProgramWork, options, parse_input};
-use pasc_vm::process::{Lockstep, Mode, Plain};
+use pasc_vm::process::{Hardened, Mode, Plain};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 use std::time::Duration;
@@ -63,7 +63,7 @@ fn compare_all(args: &[String]) -> Result<()> {
 
 /// The median time of each interpreter that has a version of the program.
 fn compare(work: &ProgramWork, samples: &mut Vec<Value>) -> Result<Vec<String>> {
-    let mut runs = vec![pasc::<Plain>(work), pasc::<Lockstep>(work), lua(work)?];
+    let mut runs = vec![pasc::<Plain>(work), pasc::<Hardened>(work), lua(work)?];
     if work.folder().join("program.wasm").exists() {
         runs.push(wasm(work)?);
     }

@@ -6,7 +6,7 @@
 use pasc_benches::callgrind::{self, pasc_measured};
 use pasc_benches::machine::Machine;
 use pasc_benches::works::{HANDLERS, HandlerWork, PROGRAMS, options};
-use pasc_vm::process::{Lockstep, Mode, Plain};
+use pasc_vm::process::{Hardened, Mode, Plain};
 use serde_json::{Value, json};
 use std::process::ExitCode;
 
@@ -22,7 +22,7 @@ fn main() -> ExitCode {
         [] => check(),
         ["--renew", reason] if !reason.is_empty() => renew(reason),
         ["--run", work, "plain"] => run::<Plain>(work).map(|units| println!("{units}")),
-        ["--run", work, "lockstep"] => run::<Lockstep>(work).map(|units| println!("{units}")),
+        ["--run", work, "lockstep"] => run::<Hardened>(work).map(|units| println!("{units}")),
         _ => {
             eprintln!("usage: counts [--renew REASON]");
             return ExitCode::from(2);

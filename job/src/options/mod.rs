@@ -134,7 +134,7 @@ pub struct HistoryArgs {
 impl ProtectionArgs {
     pub fn modes(&self) -> &[ModeName] {
         match &self.mode[..] {
-            [] => &[ModeName::Lockstep],
+            [] => &[ModeName::Hardened],
             given => given,
         }
     }

@@ -12,7 +12,7 @@ pub const DEFAULT: &str = "hardened";
 const MODES: [(&str, ModeName, &str); 4] = [
     (
         DEFAULT,
-        ModeName::Lockstep,
+        ModeName::Hardened,
         "Run every handler on two copies of the state, and compare the results",
     ),
     (
@@ -20,12 +20,12 @@ const MODES: [(&str, ModeName, &str); 4] = [
         ModeName::Plain,
         "Run every handler once, without checks; faster, but a bit flip can go unnoticed",
     ),
-    ("lockstep", ModeName::Lockstep, ""),
-    ("sequential", ModeName::Sequential, ""),
+    ("lockstep", ModeName::Hardened, ""),
+    ("sequential", ModeName::Hardened, ""),
 ];
 
 /// Every mode once.
-pub const ALL: [ModeName; 2] = [ModeName::Plain, ModeName::Lockstep];
+pub const ALL: [ModeName; 2] = [ModeName::Plain, ModeName::Hardened];
 
 /// Reads the value of `--mode`.
 pub fn parser() -> impl TypedValueParser<Value = ModeName> {

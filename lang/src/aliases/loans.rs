@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 
-use pasc_vm::isa::Reg;
+use pasc_vm::instructions::Reg;
 
 use super::notes::Site;
 use super::path::{Key, Path, Root, Term};

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::isa::Reg;
+use pasc_vm::instructions::Reg;
 use pasc_vm::types::TypeId;
 
 use crate::diagnostics::Diagnostic;

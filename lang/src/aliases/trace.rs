@@ -4,7 +4,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pasc_vm::isa::Reg;
+use pasc_vm::instructions::Reg;
 
 use super::functions::Functions;
 use super::liveness::Access;

@@ -241,7 +241,7 @@ impl<'g, 'm> Code<'g, 'm> {
     }
 
     /// The mark as the target of a jump that is about to be emitted.
-    pub(super) fn target(&mut self, mark: Mark) -> pasc_vm::isa::Target {
+    pub(super) fn target(&mut self, mark: Mark) -> pasc_vm::instructions::Target {
         self.marks[mark.0].used |= self.reachable;
         self.marks[mark.0].label.target()
     }

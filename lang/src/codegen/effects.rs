@@ -1,7 +1,7 @@
 //! Sending messages, and setting and cancelling timers.
 
+use pasc_vm::abi::ENTRY_KEY;
 use pasc_vm::instructions::{Instruction, Offset};
-use pasc_vm::map::ENTRY_KEY;
 use pasc_vm::program::TimerId;
 use pasc_vm::types::Type;
 

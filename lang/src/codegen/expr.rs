@@ -46,7 +46,7 @@ impl Code<'_, '_> {
         let span = expr.span;
         if let Some(value) = constant_int(expr) {
             let result = self.destination(wanted);
-            let load = load_int(&mut self.generator.pool, result.register, value).into();
+            let load = load_int(&mut self.generator.pool, result.register, value);
             self.emit(load, span);
             return result;
         }
@@ -67,7 +67,7 @@ impl Code<'_, '_> {
             ExprKind::Float(number) => {
                 let result = self.destination(wanted);
                 let bits = number.to_bits().cast_signed();
-                let load = load_int(&mut self.generator.pool, result.register, bits).into();
+                let load = load_int(&mut self.generator.pool, result.register, bits);
                 self.emit(load, span);
                 result
             }

@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use pasc_vm::isa::Reg;
+use pasc_vm::instructions::Reg;
 
 use super::analysis::{used_by_parts, written_by_call};
 use super::code::{Code, Exit, Operand, Slot};

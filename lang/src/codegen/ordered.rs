@@ -1,7 +1,7 @@
 //! Ranks and ranges of ordered maps and sets. A window becomes a range of ranks, which a loop walks entry by entry.
 
+use pasc_vm::abi::ENTRY_KEY;
 use pasc_vm::instructions::{Immediate, Instruction, Offset, Reg, Short};
-use pasc_vm::map::ENTRY_KEY;
 use pasc_vm::types::{Type, TypeId};
 
 use super::code::{Code, Mark, Operand};

@@ -3,7 +3,7 @@
 //! A register is taken for a local variable or an intermediate value and given back
 //! when that is dead, so that few registers serve a long handler.
 
-use pasc_vm::isa::Reg;
+use pasc_vm::instructions::Reg;
 
 use crate::typed::MAX_REGISTERS;
 

@@ -4,8 +4,8 @@
 //! `reversed`. If the loop changes only the entry that it is at, it *resumes* at the key of the next one. Only otherwise
 //! does it copy, and then no more than it is going to read.
 
+use pasc_vm::abi::ENTRY_KEY;
 use pasc_vm::instructions::{Immediate, Instruction, Offset, Reg};
-use pasc_vm::map::ENTRY_KEY;
 use pasc_vm::types::{Type, TypeId};
 
 use super::analysis::leaves_early;

@@ -3,9 +3,9 @@
 //! A program with volatile variables marks these commits itself. Code writes [`MUST_SYNC`] before it changes
 //! another variable, once in a row of statements.
 
+use pasc_vm::abi::MUST_SYNC;
 use pasc_vm::instructions::{Immediate, Instruction, StateOffset};
 use pasc_vm::program::TimerId;
-use pasc_vm::state::MUST_SYNC;
 
 use super::analysis::Part;
 use super::code::Code;

@@ -4,7 +4,7 @@
 //! expression that changes nothing runs, nothing can change. Its parts are read in place, and only its result is copied.
 //! Otherwise every `map.get(key)` would copy the map.
 
-use pasc_vm::isa::Reg;
+use pasc_vm::instructions::Reg;
 
 use super::analysis::only_reads;
 use super::code::{Code, Operand};

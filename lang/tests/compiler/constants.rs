@@ -2,7 +2,7 @@
 
 use pasc_lang::SourceFile;
 use pasc_vm::process::recovery::{Recovery, Released};
-use pasc_vm::process::{Lockstep, Options, Process};
+use pasc_vm::process::{Hardened, Options, Process};
 use pasc_vm::verify::{Verified, verify};
 use pasc_vm::{Program, Value, file};
 
@@ -55,7 +55,7 @@ fn with_tables(size: usize, body: &str, more_state: &str) -> Program {
     )
 }
 
-fn start(program: &Program) -> Process<Lockstep> {
+fn start(program: &Program) -> Process<Hardened> {
     Process::start(program, &Options::reproducible("p")).unwrap()
 }
 
@@ -127,7 +127,7 @@ fn a_constant_counts_towards_no_limit_and_cannot_be_set() {
     assert_eq!(process.state().unwrap(), numbers(&[7]));
 
     options.params = vec![("rates".to_owned(), Value::Map(Vec::new()))];
-    let error = Process::<Lockstep>::start(&program, &options)
+    let error = Process::<Hardened>::start(&program, &options)
         .err()
         .unwrap()
         .to_string();

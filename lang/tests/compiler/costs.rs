@@ -4,7 +4,7 @@
 use pasc_lang::{SourceFile, codes};
 use pasc_vm::frame::{self, Header};
 use pasc_vm::process::recovery::{Recovery, Released};
-use pasc_vm::process::{Handled, Input, Lockstep, Options, Process};
+use pasc_vm::process::{Handled, Hardened, Input, Options, Process};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value, wire};
 
@@ -247,7 +247,7 @@ const LINEAR: &[&str] = &[
 
 /// Sends a message whose fields are numbers. Returns the work that it took.
 pub(crate) fn send(
-    process: &mut Process<Lockstep>,
+    process: &mut Process<Hardened>,
     program: &Program,
     name: &str,
     fields: &[i64],

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use pasc_lang::SourceFile;
 use pasc_vm::error::ErrorCode;
-use pasc_vm::process::Lockstep;
+use pasc_vm::process::Hardened;
 
 use crate::runner::{run, run_in};
 use crate::support::compiled;
@@ -54,7 +54,7 @@ test \"invariant\" { send Ask { n: 5 } from \"a\" }
     let found: Vec<String> = compiled
         .tests
         .iter()
-        .map(|test| run_in::<Lockstep>(&compiled.program, test).unwrap_err())
+        .map(|test| run_in::<Hardened>(&compiled.program, test).unwrap_err())
         .collect();
     insta::assert_snapshot!(found.join("\n"));
 }
@@ -93,7 +93,7 @@ fn operations_that_cannot_be_done_fail_with_their_codes() {
              on Go {{\n    {body}\n}}\ntest \"fails\" {{ send Go from \"p\" }}\n"
         );
         let compiled = compiled(&SourceFile::new("case.pasc", text));
-        let error = run_in::<Lockstep>(&compiled.program, &compiled.tests[0]).unwrap_err();
+        let error = run_in::<Hardened>(&compiled.program, &compiled.tests[0]).unwrap_err();
         let expected = format!("runtime error {}", code.code());
         assert!(error.contains(&expected), "{body}: {error}");
     }

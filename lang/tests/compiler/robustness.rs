@@ -2,7 +2,7 @@
 //! with diagnostics; it never panics.
 
 use pasc_lang::SourceFile;
-use pasc_vm::process::{Failure, Lockstep, Options, Process, StartError};
+use pasc_vm::process::{Failure, Hardened, Options, Process, StartError};
 use proptest::prelude::*;
 
 use crate::support::{cases, example, is_full};
@@ -135,7 +135,7 @@ fn survives(text: &str) {
             pasc_vm::verify::verify(&compiled.program).unwrap();
             // An initial value may overflow, a parameter may be missing: errors of the run, no traps.
             let started =
-                Process::<Lockstep>::start(&compiled.program, &Options::reproducible("p"));
+                Process::<Hardened>::start(&compiled.program, &Options::reproducible("p"));
             if let Err(StartError::Init(failure)) = started {
                 assert!(matches!(failure, Failure::Error(_)), "{failure}");
             }

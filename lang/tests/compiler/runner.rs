@@ -3,9 +3,7 @@
 use pasc_host::timers;
 use pasc_lang::{Expected, StepKind, TestCase};
 use pasc_vm::frame::{self, Frame, Header};
-use pasc_vm::process::{
-    Failure, Handled, Input, Lockstep, Mode, Options, Plain, Process, Sequential,
-};
+use pasc_vm::process::{Failure, Handled, Hardened, Input, Mode, Options, Plain, Process};
 use pasc_vm::program::{HandlerId, HandlerKind};
 use pasc_vm::timer::start_input;
 use pasc_vm::{Program, Value, wire};
@@ -26,8 +24,7 @@ struct Runner<'p, M: Mode> {
 /// Runs one test in every mode, all of which must agree. The error says what went wrong and on which line.
 pub(crate) fn run(program: &Program, test: &TestCase) -> Result<(), String> {
     let plain = run_in::<Plain>(program, test);
-    assert_eq!(plain, run_in::<Lockstep>(program, test), "{}", test.name);
-    assert_eq!(plain, run_in::<Sequential>(program, test), "{}", test.name);
+    assert_eq!(plain, run_in::<Hardened>(program, test), "{}", test.name);
     plain
 }
 

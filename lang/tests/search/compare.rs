@@ -9,7 +9,7 @@ use std::path::Path;
 use pasc_lang::tree::{ItemKind, Test};
 use pasc_lang::{Diagnostic, SourceFile, Trees};
 use pasc_vm::Program;
-use pasc_vm::process::{Lockstep, Plain, Sequential};
+use pasc_vm::process::{Hardened, Plain};
 
 use crate::machine::replay;
 use crate::reference::{Transcript, run_test};
@@ -198,8 +198,7 @@ fn replay_all(
     };
     let tally = replay::<Plain>(&programs[0], transcript, may_reach_limits)?;
     if let [optimised, unoptimised] = programs {
-        replay::<Lockstep>(optimised, transcript, false).map_err(within("lockstep mode"))?;
-        replay::<Sequential>(optimised, transcript, false).map_err(within("sequential mode"))?;
+        replay::<Hardened>(optimised, transcript, false).map_err(within("lockstep mode"))?;
         replay::<Plain>(unoptimised, transcript, false).map_err(within("the unoptimised build"))?;
     }
     Ok(tally)

@@ -186,7 +186,7 @@ mod tests {
             "state { starts: int = 0 }\non start { starts += 1 }",
         );
         let program = pasc_lang::compile(&source).expect("it compiles").program;
-        let machine = Machine::start(ModeName::Lockstep, &program, &Options::reproducible("a"));
+        let machine = Machine::start(ModeName::Hardened, &program, &Options::reproducible("a"));
         let host = |machine| Instance::Ordinary(Hosted::new(machine).expect("it is intact"));
         let mut instance = host(machine.expect("it starts"));
         // This changes the machine's copy, but not the host's.

@@ -20,7 +20,7 @@ use pasc_vm::Program;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::process::Statistics;
 use pasc_vm::timer::start_input;
-use pasc_vm::trap::TrapKind;
+use pasc_vm::trap::Trap;
 use std::collections::VecDeque;
 use std::hash::{Hash, Hasher};
 use std::io;
@@ -359,16 +359,15 @@ pub(crate) fn out_of_memory(address: &str) -> Halt {
 fn is_lopsided(machine: &mut Machine) -> bool {
     let copies = match machine {
         Machine::Plain(process) => process.copies(),
-        Machine::Lockstep(process) => process.copies(),
-        Machine::Sequential(process) => process.copies(),
+        Machine::Hardened(process) => process.copies(),
     };
     copies.iter().any(|copy| copy.len() != copies[0].len())
 }
 
 /// Whether the lanes differ because only one of them got the memory that both asked for.
-fn is_out_of_memory(system: &dyn System, trap: Option<TrapKind>, refusals_before: u64) -> bool {
+fn is_out_of_memory(system: &dyn System, trap: Option<Trap>, refusals_before: u64) -> bool {
     /// Extensions map such amounts for themselves.
     const EXTENSION_BYTES: usize = 128 << 20;
     system.memory_refusals() != refusals_before
-        || trap == Some(TrapKind::Error) && !system.has_memory(EXTENSION_BYTES)
+        || trap == Some(Trap::Error) && !system.has_memory(EXTENSION_BYTES)
 }

@@ -118,7 +118,7 @@ impl Program {
             mode: if self.is_plain {
                 ModeName::Plain
             } else {
-                ModeName::Lockstep
+                ModeName::Hardened
             },
             options: options.sealed(),
         })

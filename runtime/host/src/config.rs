@@ -125,11 +125,9 @@ pub enum Durability {
 pub enum ModeName {
     /// One lane.
     Plain,
-    /// Two lanes, by basic block.
-    #[serde(rename = "hardened", alias = "lockstep")]
-    Lockstep,
-    /// The same as `Lockstep`.
-    Sequential,
+    /// Two lanes, by basic block. Stored cluster files can hold its other names.
+    #[serde(alias = "lockstep", alias = "sequential")]
+    Hardened,
 }
 
 impl ModeName {
@@ -137,8 +135,7 @@ impl ModeName {
     pub fn label(self) -> &'static str {
         match self {
             ModeName::Plain => "plain",
-            ModeName::Lockstep => "hardened",
-            ModeName::Sequential => "sequential",
+            ModeName::Hardened => "hardened",
         }
     }
 }
@@ -162,7 +159,7 @@ pub struct Kind {
     /// Their nodes.
     pub node: Option<String>,
     /// The mode.
-    #[serde(default = "lockstep")]
+    #[serde(default = "hardened")]
     pub mode: ModeName,
     /// Parameters.
     #[serde(default)]
@@ -212,8 +209,8 @@ fn thousand() -> u32 {
 fn yes() -> bool {
     true
 }
-fn lockstep() -> ModeName {
-    ModeName::Lockstep
+fn hardened() -> ModeName {
+    ModeName::Hardened
 }
 fn synced() -> Durability {
     Durability::Synced

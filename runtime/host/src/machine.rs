@@ -7,14 +7,14 @@ use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::{Reclaim, Usage};
 use pasc_vm::process::{
-    self, Batch, Damage, Described, Failure, Input, Location, Lockstep, Options, Owner, Plain,
-    Process, Receipt, Sequential, StartError, Statistics,
+    self, Batch, Damage, Described, Failure, Hardened, Input, Location, Options, Owner, Plain,
+    Process, Receipt, StartError, Statistics,
 };
 use pasc_vm::program::HandlerId;
 use pasc_vm::record::bytes_variable;
 use pasc_vm::record::stream::{Head, Image, Tail, is_sparse};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
-use pasc_vm::trap::{Trap, TrapKind};
+use pasc_vm::trap::Trap;
 use pasc_vm::upgrade::discard_data;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
@@ -53,17 +53,14 @@ pub enum Machine {
     /// One copy of the state.
     Plain(Box<Process<Plain>>),
     /// Two copies, compared by basic block.
-    Lockstep(Box<Process<Lockstep>>),
-    /// The same as `Lockstep`.
-    Sequential(Box<Process<Sequential>>),
+    Hardened(Box<Process<Hardened>>),
 }
 
 macro_rules! each {
     ($enum:ident, $of:expr, $one:ident => $with:expr) => {
         match $of {
             $enum::Plain($one) => $with,
-            $enum::Lockstep($one) => $with,
-            $enum::Sequential($one) => $with,
+            $enum::Hardened($one) => $with,
         }
     };
 }
@@ -73,8 +70,7 @@ macro_rules! in_mode {
     ($mode:expr, $process:expr) => {
         match $mode {
             ModeName::Plain => Machine::Plain($process.into()),
-            ModeName::Lockstep => Machine::Lockstep($process.into()),
-            ModeName::Sequential => Machine::Sequential($process.into()),
+            ModeName::Hardened => Machine::Hardened($process.into()),
         }
     };
 }
@@ -113,7 +109,6 @@ impl Machine {
             Ok(Some(process::End::Refused(refusal))) => End::Refused(refusal),
             Ok(Some(process::End::Failed(error))) => End::Failed(error),
             Ok(None) => End::Stopped("the end of an input is missing".to_owned()),
-            Err(Failure::Trap(_)) if let Some(kind) = self.trap() => End::Stopped(kind.to_string()),
             Err(failure) => End::Stopped(failure.to_string()),
         }
     }
@@ -272,7 +267,7 @@ impl Machine {
         each!(Machine, self, process => process.unsent(side))
     }
 
-    pub fn trap(&self) -> Option<TrapKind> {
+    pub fn trap(&self) -> Option<Trap> {
         each!(Machine, self, process => process.trap())
     }
 
@@ -430,9 +425,7 @@ pub enum Restoring {
     /// One copy of the state.
     Plain(Box<Recovery<Plain>>),
     /// Two copies.
-    Lockstep(Box<Recovery<Lockstep>>),
-    /// Two copies.
-    Sequential(Box<Recovery<Sequential>>),
+    Hardened(Box<Recovery<Hardened>>),
 }
 
 impl Restoring {
@@ -504,8 +497,7 @@ impl Restoring {
     ) -> Result<Restoring, RecoverError> {
         Ok(match mode {
             ModeName::Plain => Restoring::Plain(saved.recover(program, options)?),
-            ModeName::Lockstep => Restoring::Lockstep(saved.recover(program, options)?),
-            ModeName::Sequential => Restoring::Sequential(saved.recover(program, options)?),
+            ModeName::Hardened => Restoring::Hardened(saved.recover(program, options)?),
         })
     }
 
@@ -529,11 +521,8 @@ impl Restoring {
         });
         Ok(match self {
             Restoring::Plain(recovery) => Machine::Plain(recovery.finish(Released::Lost)?.into()),
-            Restoring::Lockstep(recovery) => {
-                Machine::Lockstep(recovery.finish(Released::Lost)?.into())
-            }
-            Restoring::Sequential(recovery) => {
-                Machine::Sequential(recovery.finish(Released::Lost)?.into())
+            Restoring::Hardened(recovery) => {
+                Machine::Hardened(recovery.finish(Released::Lost)?.into())
             }
         })
     }

@@ -37,7 +37,7 @@ fn origin() -> Origin {
     options.records = true;
     Origin {
         program,
-        mode: ModeName::Lockstep,
+        mode: ModeName::Hardened,
         options: options.sealed(),
     }
 }

@@ -90,7 +90,7 @@ impl Record {
 
     /// The record in today's format: the first release wrote timers differently.
     pub(crate) fn converted(self, program: &Program) -> Record {
-        match pasc_vm::legacy::firing(program, &self.frame) {
+        match pasc_vm::released::firing(program, &self.frame) {
             Some(firing) if self.is_intact() => Record::new(self.ordinal, self.time, firing),
             _ => self,
         }

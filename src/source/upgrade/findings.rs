@@ -5,10 +5,10 @@ use pasc_console::exit::Code;
 use pasc_console::report::{count, say};
 use pasc_vm::Program;
 use pasc_vm::instructions::Instruction;
-use pasc_vm::peers::unreadable;
 use pasc_vm::program::migrations::Step;
 use pasc_vm::program::{HandlerKind, Region, TimerId};
 use pasc_vm::upgrade::{Fate, Loss, Plan, Schema, is_own_variable, listed};
+use pasc_vm::versions::unreadable;
 use std::collections::BTreeSet;
 
 #[derive(Default)]

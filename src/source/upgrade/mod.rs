@@ -214,7 +214,7 @@ impl UpgradeArgs {
             .for_each(|it| it.complete(&program, &mut options));
         Ok(Origin {
             program,
-            mode: ModeName::Lockstep,
+            mode: ModeName::Hardened,
             options: options.sealed(),
         })
     }

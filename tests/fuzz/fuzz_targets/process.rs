@@ -7,7 +7,7 @@
 use libfuzzer_sys::fuzz_target;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Header};
-use pasc_vm::process::{Handled, Input, Lockstep, Mode, Options, Plain, Process};
+use pasc_vm::process::{Handled, Input, Hardened, Mode, Options, Plain, Process};
 use std::sync::LazyLock;
 
 static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
@@ -54,5 +54,5 @@ fn run<M: Mode>(frames: &[Vec<u8>]) -> Vec<Result<Vec<u8>, String>> {
 fuzz_target!(|data: &[u8]| {
     let frames = frames(data);
     let plain = run::<Plain>(&frames);
-    assert_eq!(plain, run::<Lockstep>(&frames));
+    assert_eq!(plain, run::<Hardened>(&frames));
 });

@@ -3,7 +3,7 @@
 
 use libfuzzer_sys::fuzz_target;
 use pasc_vm::limits::Limits;
-use pasc_vm::process::{Lockstep, Options, Process};
+use pasc_vm::process::{Hardened, Options, Process};
 use pasc_vm::{disassemble, file, verify};
 
 fuzz_target!(|tables: &[u8]| {
@@ -31,5 +31,5 @@ fuzz_target!(|tables: &[u8]| {
         limits,
         ..Options::reproducible("self")
     };
-    let _ = Process::<Lockstep>::start(&program, &options);
+    let _ = Process::<Hardened>::start(&program, &options);
 });

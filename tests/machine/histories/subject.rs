@@ -47,7 +47,7 @@ fn origin(program: &Program, has_flags: bool) -> Origin {
     }
     Origin {
         program: program.clone(),
-        mode: ModeName::Lockstep,
+        mode: ModeName::Hardened,
         options: options.sealed(),
     }
 }

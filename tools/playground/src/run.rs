@@ -8,7 +8,7 @@ use pasc_job::replay::{Halt, Replay};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::extension::observer::{self, Values};
 use pasc_vm::process::{Failure, Location, Mode};
-use pasc_vm::{Lockstep, Plain, Program};
+use pasc_vm::{Hardened, Plain, Program};
 use serde::{Deserialize, Serialize};
 
 /// More output than this would make the page slow.
@@ -81,7 +81,7 @@ impl Settings {
         let whose = Whose { program, own };
         match self.mode {
             Protection::Plain => self.run_in::<Plain>(whose),
-            Protection::Trap | Protection::Repair => self.run_in::<Lockstep>(whose),
+            Protection::Trap | Protection::Repair => self.run_in::<Hardened>(whose),
         }
     }
 

@@ -39,7 +39,7 @@ pub(crate) fn run_tests(
     let tested = compile_tests(source, true, extras)?;
     let run = |test: &Script| {
         let ((_, failed), observed) =
-            observer::collect(|| run_script(&tested.program, test, own, &[ModeName::Lockstep]));
+            observer::collect(|| run_script(&tested.program, test, own, &[ModeName::Hardened]));
         TestResult {
             name: test.case.name.clone(),
             failure: failed.map(|failed| TestFailure {

@@ -40,8 +40,8 @@ macro_rules! in_mode {
                 type $M = $machine::process::Plain;
                 $run
             }
-            pasc_host::config::ModeName::Lockstep | pasc_host::config::ModeName::Sequential => {
-                type $M = $machine::process::Lockstep;
+            pasc_host::config::ModeName::Hardened => {
+                type $M = $machine::process::Hardened;
                 $run
             }
         }

@@ -3,7 +3,7 @@
 //! After a runtime error the state is unchanged, nothing was sent and the process continues. After a
 //! refusal no handler has run. Programs can read the text of a runtime error, and replicas must agree on it, so it never changes.
 
-use super::trap::{Trap, TrapKind};
+use super::trap::Trap;
 use std::num::NonZeroU64;
 
 macro_rules! codes {
@@ -133,7 +133,7 @@ impl Stop {
     pub(crate) fn cause(self) -> Cause {
         let is_it = |table: u64, code: u8| self.word() == table | u64::from(code);
         let trap = || {
-            TrapKind::ALL
+            Trap::ALL
                 .iter()
                 .copied()
                 .find(|trap| is_it(TRAP, *trap as u8))
@@ -152,7 +152,7 @@ impl Stop {
         };
         (error().map(Cause::Error))
             .or_else(|| refusal().map(Cause::Refused))
-            .unwrap_or_else(|| Cause::Trap(trap().unwrap_or(TrapKind::ControlFlow)))
+            .unwrap_or_else(|| Cause::Trap(trap().unwrap_or(Trap::ControlFlow)))
     }
 
     /// Whether it is an error of the handler.
@@ -176,7 +176,7 @@ impl std::fmt::Debug for Stop {
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Cause {
     /// Detected corruption.
-    Trap(TrapKind),
+    Trap(Trap),
     /// An error of the handler; [`ErrorPlace`] tells where.
     Error(ErrorCode),
     /// The input is not acceptable.
@@ -207,14 +207,6 @@ impl From<Trap> for Stop {
     fn from(trap: Trap) -> Stop {
         std::hint::cold_path();
         Stop::trap(trap)
-    }
-}
-
-impl From<TrapKind> for Stop {
-    #[inline(always)]
-    fn from(kind: TrapKind) -> Stop {
-        std::hint::cold_path();
-        Stop::from_word(TRAP | kind as u64)
     }
 }
 

@@ -14,23 +14,12 @@ pub enum Plain {}
 #[derive(Debug)]
 pub enum Hardened {}
 
-/// The earlier name of [`Hardened`].
-pub use Hardened as Lockstep;
-
-/// Runs exactly as [`Hardened`] does. It is a type of its own so that a host can implement a trait for both.
-#[derive(Debug)]
-pub enum Sequential {}
-
 impl Mode for Plain {
     const NAME: &'static str = "plain";
 }
 
 impl Mode for Hardened {
     const NAME: &'static str = "lockstep";
-}
-
-impl Mode for Sequential {
-    const NAME: &'static str = "sequential";
 }
 
 /// A mode with the portable dispatcher, whatever the build's own is: for tests that compare the two.
@@ -69,11 +58,6 @@ mod sealed {
     }
 
     impl Mode for super::Hardened {
-        type Gate = machines::Hardened;
-        type PortableGate = HardenedGate<Portable>;
-    }
-
-    impl Mode for super::Sequential {
         type Gate = machines::Hardened;
         type PortableGate = HardenedGate<Portable>;
     }

@@ -84,7 +84,7 @@ impl<M: Mode> Process<M> {
         match stop.cause() {
             Cause::Trap(kind) => {
                 self.trap = Some(kind);
-                Failure::Trap(kind.trap())
+                Failure::Trap(kind)
             }
             Cause::Error(code) => match self.describe_error(code) {
                 Some(error) => {

@@ -22,10 +22,10 @@ mod upkeep;
 
 use crate::base::error::Cause;
 use crate::base::error::{Refusal, RuntimeError};
-use crate::base::trap::{Trap, TrapKind};
+use crate::base::trap::Trap;
 pub use crate::codec::input::Input;
 use crate::codec::{frame, params};
-pub use crate::gate::mode::{Hardened, Lockstep, Mode, Plain, Portable, Sequential};
+pub use crate::gate::mode::{Hardened, Mode, Plain, Portable};
 pub use crate::gate::repair::Damage;
 use crate::gate::{Emission, Gate, Outcome};
 use crate::lane::LaneParts;
@@ -166,7 +166,7 @@ pub struct Process<M: Mode> {
     pub(crate) gate: M::Gate,
     pub(crate) out: Emission,
     /// Set once the process has stopped.
-    pub(crate) trap: Option<TrapKind>,
+    pub(crate) trap: Option<Trap>,
     /// The last runtime error, as each lane describes it.
     pub(crate) errors: Vec<Described>,
     /// Whether each lane names the line that has used most of a limit.
@@ -251,7 +251,7 @@ impl<M: Mode> Process<M> {
             options: sealed,
         };
         let gate = M::Gate::new(&parts).map_err(|stop| match stop.cause() {
-            Cause::Trap(kind) => StartError::Init(Failure::Trap(kind.trap())),
+            Cause::Trap(kind) => StartError::Init(Failure::Trap(kind)),
             _ => StartError::Param("the parameters exceed the limits".to_owned()),
         })?;
         Ok(Process {
@@ -269,7 +269,7 @@ impl<M: Mode> Process<M> {
     }
 
     /// Exactly why the process has stopped, if it has.
-    pub fn trap(&self) -> Option<TrapKind> {
+    pub fn trap(&self) -> Option<Trap> {
         self.trap
     }
 

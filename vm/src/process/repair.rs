@@ -129,7 +129,7 @@ impl<M: Mode> Process<M> {
     /// After a stop: repairs the damage that can have caused it, or returns the reason to give up.
     #[cold]
     pub(super) fn repair_after(&mut self, stop: Stop) -> Result<(), Stop> {
-        let is_about_state = matches!(stop.cause(), Cause::Trap(kind) if matches!(kind.trap(), Trap::State | Trap::Epoch));
+        let is_about_state = matches!(stop.cause(), Cause::Trap(Trap::State | Trap::Epoch));
         if !is_about_state || !self.repairs() {
             return Err(stop);
         }

@@ -178,16 +178,6 @@ fn fail<M: Mode>(code: ErrorCode) -> Failure {
 }
 
 #[test]
-fn a_new_kind_of_trap_is_reported_as_a_released_one_and_named_exactly() {
-    let mut process = Process::<Hardened>::start(&program(), &options()).expect("it starts");
-    assert_eq!(process.trap(), None);
-    let failure = process.fail(TrapKind::Sample.into());
-    assert_eq!(failure, Failure::Trap(Trap::Heap));
-    assert_eq!(process.trap(), Some(TrapKind::Sample));
-    assert_eq!(process.snapshot(), Err(Failure::Stopped));
-}
-
-#[test]
 fn an_error_that_the_lanes_have_not_met_is_a_trap() {
     let trap = Failure::Trap(Trap::Error);
     for code in ErrorCode::ALL {

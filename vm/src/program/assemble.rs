@@ -5,7 +5,7 @@
 //! the second word of each `end` instruction is the signature of its block.
 
 use super::abi::LANE;
-use super::instructions::{FixedOffset, Immediate, Instruction, Kind, Target, Word, released};
+use super::instructions::{FixedOffset, Immediate, Instruction, Kind, Target, Word};
 use super::{CodeSpan, Region, signature};
 use std::collections::BTreeMap;
 
@@ -228,13 +228,13 @@ pub fn load_int(
     pool: &mut ConstantPool,
     dst: crate::program::instructions::Reg,
     value: i64,
-) -> released::Instruction {
+) -> Instruction {
     match i32::try_from(value) {
-        Ok(value) => released::Instruction::Const {
+        Ok(value) => Instruction::Const {
             dst,
             value: Immediate(value),
         },
-        Err(_) => released::Instruction::Fixed {
+        Err(_) => Instruction::Fixed {
             dst,
             from: pool.word(value as u64),
         },

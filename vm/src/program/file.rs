@@ -14,7 +14,7 @@ use super::instructions::Opcode;
 use super::marks::Marks;
 use super::natives::Native;
 use super::packing::Form;
-use super::{Program, instructions, released};
+use super::{Program, released};
 
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
@@ -24,10 +24,10 @@ pub const VERSION: u32 = 9;
 const FORMAT_8: u32 = 8;
 /// The latest version for a program that uses only what 0.1.2 has. That release must refuse all others; for example, it would mistake the
 /// mark of an open message for a mailbox.
-const RELEASED: u32 = 7;
+const FORMAT_7: u32 = 7;
 /// A program without prebuilt constants, migrations or messages in `assert` keeps this version. The members of a service write
 /// their program into their state, so members of different releases must write the same bytes.
-const PREVIOUS: u32 = 6;
+const FORMAT_6: u32 = 6;
 /// The first version with these tables. Later ones have added types, instructions, native functions and prebuilt constants.
 const SAME_TABLES: u32 = 4;
 /// The greatest size of a program file in bytes.
@@ -82,9 +82,9 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     } else if is_after_format_7(program) {
         FORMAT_8
     } else if is_recent {
-        RELEASED
+        FORMAT_7
     } else {
-        PREVIOUS
+        FORMAT_6
     };
     bytes.extend(version.to_le_bytes());
     bytes.extend(tables);
@@ -107,15 +107,20 @@ fn is_after_format_8(program: &Program) -> bool {
 
 fn is_after_format_7(program: &Program) -> bool {
     let marks = Marks::of(program);
+    let is_newer = |opcode| {
+        (Opcode::AddFloat..=Opcode::RoundDecimal).contains(&opcode)
+            || matches!(opcode, Opcode::ListBorrow | Opcode::ListArrange)
+    };
+    let mut opcodes = program
+        .instructions()
+        .map(|(_, instruction)| instruction.opcode());
     let mut natives = program
         .native_calls()
         .filter_map(|(_, id)| Native::from_number(id.0));
     let mut parts = program.packings.iter().flat_map(|packing| &packing.parts);
     !marks.open.is_empty()
         || marks.quotes_decimals
-        || program.instructions().any(|(_, instruction)| {
-            instructions::released::Opcode::from_byte(instruction.opcode() as u8).is_none()
-        })
+        || opcodes.any(is_newer)
         || natives.any(Native::is_after_format_7)
         || parts.any(|part| matches!(part.form, Form::Int(number) if number.is_float()))
 }

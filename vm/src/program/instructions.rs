@@ -2,7 +2,6 @@
 //!
 //! In: nothing. Out: [`Opcode`], [`Instruction`], [`ROWS`], and the macro `instruction_table!` that
 //! hands the same rows to the dispatchers. Adding a row here is the only way to add an instruction.
-//! These types grow with the table, so they are hidden; [`released`] has the public ones, which never grow.
 //!
 //! An instruction is one 64-bit [`Word`]: `opcode:8 a:8 b:8 c:8 immediate:32`, from the least
 //! significant bit up; in some the last part is `d:8 wide:24` or
@@ -115,28 +114,6 @@ pub enum Output {
 /// A row is `method = code, Name, kind, (operand: Type @ slot, …), (Effect, Output), "meaning"`.
 macro_rules! instruction_table {
     ($callback:ident) => {
-        $crate::program::instructions::released_rows! { $callback
-            // New rows go here.
-            add_float = 0x24, AddFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left + right, as floats; fails if the result is NaN";
-            sub_float = 0x25, SubFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left - right, as floats; fails if the result is NaN";
-            mul_float = 0x26, MulFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left * right, as floats; fails if the result is NaN";
-            div_float = 0x27, DivFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left / right, as floats; fails if the result is NaN";
-            less_float = 0x28, LtFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left < right, as floats";
-            less_equal_float = 0x29, LeFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left <= right, as floats";
-            convert_int = 0x2a, ConvertInt, Straight, (dst: Reg @ A, src: Reg @ B), (Pure, Plain), "dst = the nearest float to the integer src";
-            mul_decimal = 0x2b, MulDecimal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Acts, New), "dst = left * right, rounded half to even, as a new decimal in the arena; if there is no result, its field whole is 10^18";
-            div_decimal = 0x2c, DivDecimal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Acts, New), "like mul_decimal, but for left / right";
-            round_decimal = 0x2d, RoundDecimal, Straight, (dst: Reg @ A, left: Reg @ B, precision: Reg @ C, ty: TypeId @ I), (Acts, New), "like mul_decimal, but rounds left; precision is 8 times the places plus the rounding";
-            list_borrow = 0x73, ListBorrow, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "appends value to the new list at place, without copying its strings and collections; once sealed, that list can only be read";
-            list_arrange = 0x74, ListArrange, Straight, (place: Reg @ A, ty: TypeId @ I), (Changes, Nothing), "sorts the list that list_borrow has filled at place; equal elements keep their order";
-        }
-    };
-}
-pub(crate) use instruction_table;
-
-/// Hands the rows of [`released`] to `$callback`, followed by the added ones. This list never changes.
-macro_rules! released_rows {
-    ($callback:ident $($added:tt)*) => {
         $callback! {
             constant = 0x01, Const, Straight, (dst: Reg @ A, value: Immediate @ I), (Pure, Plain), "dst = value";
             fixed = 0x02, Fixed, Straight, (dst: Reg @ A, from: FixedOffset @ I), (Pure, Part), "dst = a parameter or constant";
@@ -252,11 +229,22 @@ macro_rules! released_rows {
             halt = 0x8e, Halt, End, (), (Acts, Nothing), "ends the handler";
             result = 0x8f, Result, End, (value: Reg @ A), (Acts, Nothing), "ends a guard, invariant or probe with value as its result";
 
-            $($added)*
+            add_float = 0x24, AddFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left + right, as floats; fails if the result is NaN";
+            sub_float = 0x25, SubFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left - right, as floats; fails if the result is NaN";
+            mul_float = 0x26, MulFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left * right, as floats; fails if the result is NaN";
+            div_float = 0x27, DivFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Acts, Plain), "dst = left / right, as floats; fails if the result is NaN";
+            less_float = 0x28, LtFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left < right, as floats";
+            less_equal_float = 0x29, LeFloat, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C), (Pure, Plain), "dst = left <= right, as floats";
+            convert_int = 0x2a, ConvertInt, Straight, (dst: Reg @ A, src: Reg @ B), (Pure, Plain), "dst = the nearest float to the integer src";
+            mul_decimal = 0x2b, MulDecimal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Acts, New), "dst = left * right, rounded half to even, as a new decimal in the arena; if there is no result, its field whole is 10^18";
+            div_decimal = 0x2c, DivDecimal, Straight, (dst: Reg @ A, left: Reg @ B, right: Reg @ C, ty: TypeId @ I), (Acts, New), "like mul_decimal, but for left / right";
+            round_decimal = 0x2d, RoundDecimal, Straight, (dst: Reg @ A, left: Reg @ B, precision: Reg @ C, ty: TypeId @ I), (Acts, New), "like mul_decimal, but rounds left; precision is 8 times the places plus the rounding";
+            list_borrow = 0x73, ListBorrow, Straight, (place: Reg @ A, value: Reg @ B, ty: TypeId @ I), (Changes, Nothing), "appends value to the new list at place, without copying its strings and collections; once sealed, that list can only be read";
+            list_arrange = 0x74, ListArrange, Straight, (place: Reg @ A, ty: TypeId @ I), (Changes, Nothing), "sorts the list that list_borrow has filled at place; equal elements keep their order";
         }
     };
 }
-pub(crate) use released_rows;
+pub(crate) use instruction_table;
 
 /// An operand as the disassembler and the verifier see it.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -473,37 +461,6 @@ mod mask {
 }
 
 instruction_table!(generate);
-
-pub mod released {
-    //! The instructions of the release `f4d0b75`.
-    //!
-    //! These enums never grow, so an exhaustive `match` keeps compiling. [`Instruction::decode`] returns `None` for a newer
-    //! instruction; [`disassemble`](crate::program::disassemble) shows all of them.
-
-    pub use super::{
-        Count, FixedOffset, Immediate, Kind, Narrow, NativeId, Offset, Operand, OperandValue,
-        REGISTERS, Reg, Short, StateOffset, Target, Word, Words,
-    };
-    use super::{
-        Effect, MessageId, Output, PackingId, Slot, SmallVec, TimerId, TypeId, mask, shift,
-    };
-
-    super::released_rows!(generate);
-
-    macro_rules! conversion {
-        ($($method:ident = $code:literal, $name:ident, $kind:ident,
-           ($($field:ident : $ty:ident @ $slot:ident),*), $effects:tt, $meaning:literal;)+) => {
-            impl From<Instruction> for super::Instruction {
-                fn from(instruction: Instruction) -> Self {
-                    match instruction {
-                        $(Instruction::$name { $($field),* } => Self::$name { $($field),* },)+
-                    }
-                }
-            }
-        };
-    }
-    super::released_rows!(conversion);
-}
 
 /// One instruction word.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

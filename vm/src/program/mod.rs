@@ -27,7 +27,6 @@ pub mod verify;
 
 use crate::seam::touch;
 use host_value::Value;
-pub use {instructions::released as isa, natives::released as native};
 
 use instructions::{FixedOffset, NativeId, StateOffset, Target};
 use packing::Packing;

@@ -1,7 +1,7 @@
 //! The table of native functions: what programs can call that is written in Rust.
 //!
 //! A row gives the function's number, its types and the name of its code in `values/native`. Built programs contain
-//! the numbers, so a number never changes. [`Native`] grows with the table, so it is hidden; [`released`] has the public one.
+//! the numbers, so a number never changes.
 //!
 //! A native function changes no value, and a string that it returns never changes. The compiler and the verifier rely on that,
 //! by the row of the `native` instruction.
@@ -35,51 +35,6 @@ pub const FIRST_EXTENSION: u32 = Native::Extension as u32;
 /// Calls the macro `$user` with all rows of the table.
 macro_rules! native_table {
     ($user:ident) => {
-        $crate::program::natives::released_rows! { $user
-            // New rows go here.
-            50 Counted(Bytes, Int) -> Bytes = counted::counted, "a marker byte, the length in digits and CRLF, then the data and CRLF, as in a Redis bulk string";
-            51 CountedEnd(Bytes, Int, Int) -> Int = counted::counted_end, "the end of the counted string at an index, or -1 if no such string with this marker starts there";
-            52 CountedAt(Bytes, Int) -> Bytes = counted::counted_at, "the data of the counted string at an index; fails if there is none";
-            82 Remaining(Int) -> Int = usage::remaining, "how many instructions (0) or temporary bytes (1) the handler has left";
-            19 FailWith(Text) -> Int = failure::fail_with, "always fails with this message, for an `assert` that does not hold";
-            112 Reach(Int) -> Int = observed::reach, "tells a testing tool that the statement at this offset of the source is running";
-            113 Show(Bytes, Bytes, Address) -> Int = observed::show, "passes the site, the value and the process of a `debug` statement to a testing tool";
-            20 FailureReason(Int) -> Text = failure::failure_reason, "why the last attempt failed: the message of its `assert`, or else the kind of error";
-            148 FloatToFixed(Float, Int) -> Text = float::float_to_fixed, "the number with 0 to 40 digits after the point";
-            149 FloatExp(Float) -> Float = math::float_exp, "e to the power of the number";
-            150 FloatLn(Float) -> Float = math::float_ln, "the natural logarithm; fails for a negative number";
-            151 FloatLog2(Float) -> Float = math::float_log2, "the logarithm to base 2; fails for a negative number";
-            152 FloatLog10(Float) -> Float = math::float_log10, "the logarithm to base 10; fails for a negative number";
-            153 FloatPow(Float, Float) -> Float = math::float_pow, "the first number to the power of the second; fails if it is NaN";
-            154 FloatSin(Float) -> Float = math::float_sin, "the sine of an angle in radians; fails for infinity";
-            155 FloatCos(Float) -> Float = math::float_cos, "the cosine of an angle in radians; fails for infinity";
-            156 FloatTan(Float) -> Float = math::float_tan, "the tangent of an angle in radians; fails for infinity";
-            157 FloatAsin(Float) -> Float = math::float_asin, "the arcsine; fails outside -1 to 1";
-            158 FloatAcos(Float) -> Float = math::float_acos, "the arccosine; fails outside -1 to 1";
-            159 FloatAtan(Float) -> Float = math::float_atan, "the arctangent";
-            160 FloatAtan2(Float, Float) -> Float = math::float_atan2, "the angle of the point with this y and x";
-            176 DecimalOperand(Int, Int, Int) -> Bytes = decimal::decimal_operand, "the left operand of a decimal operation: its two fields, and 8 times the places plus the rounding";
-            177 DecimalMul(Bytes, Int, Int) -> Bytes = decimal::decimal_mul, "the fields of the product of an operand and a decimal, in 16 little-endian bytes; empty if there is no result";
-            178 DecimalDiv(Bytes, Int, Int) -> Bytes = decimal::decimal_div, "like `decimal_mul`, but for the quotient";
-            179 DecimalRem(Bytes, Int, Int) -> Bytes = decimal::decimal_rem, "like `decimal_mul`, but for the remainder";
-            180 DecimalParse(Text) -> Bytes = decimal::decimal_parse, "like `decimal_mul`, but for the number in a text";
-            181 DecimalToText(Int, Int, Int) -> Text = decimal::decimal_to_text, "the decimal with these fields, with at least this many places; empty if any of them is invalid";
-            182 DecimalIsSmall(Int, Int) -> Bool = decimal::decimal_is_small, "whether these are the fields of a decimal that is too small for a sum to overflow";
-            183 DecimalCarry(Int, Int) -> Int = decimal::decimal_carry, "what must go from the sum of two fractions to the sum of their whole parts: -1, 0 or 1";
-            192 ShareBytes(Bytes, Int, Int) -> Bytes = slices::share_bytes, "like `slice_bytes`, but a long result shares its bytes with the argument";
-            193 ShareText(Text, Int, Int) -> Text = slices::share_text, "like `slice_text`, but a long result shares its bytes with the argument";
-            194 ShareTrimmed(Text) -> Text = slices::share_trimmed, "like `trim`, but a long result shares its bytes with the argument";
-            195 FindFromEnd(Str, Str) -> Int = string::find_from_end, "like `find_last`, but costs only the bytes from that index on";
-            196 Repeat(Str, Int) -> Str = string::repeat, "the string this many times; empty unless the number is positive";
-            197 ShareAsBytes(Str) -> Bytes = slices::share_as_bytes, "like `to_bytes`, but repeated calls share one copy of a long string of the state";
-        }
-    };
-}
-pub(crate) use native_table;
-
-/// Calls `$user` with the rows of [`released`], followed by the added ones. This list never changes.
-macro_rules! released_rows {
-    ($user:ident $($added:tt)*) => {
         $user! {
             0 WrappingAdd(Int, Int) -> Int = number::wrapping_add, "the sum modulo 2^64";
             1 WrappingSub(Int, Int) -> Int = number::wrapping_sub, "the difference modulo 2^64";
@@ -152,16 +107,50 @@ macro_rules! released_rows {
             // And all higher numbers; see `FIRST_EXTENSION`.
             65536 Extension(Text, Bytes) -> Bytes = extension::extension, "the result of calling the host's extension of this name with the bytes";
 
-            // Only converted programs of format 2 call these; see `released.rs`.
+            // Only converted programs of format 2 call these; see `released/`.
             96 IsWholeInt(Text) -> Bool = number::is_whole_int, "whether the whole text is a decimal number that fits an `int`";
             97 ParseWholeInt(Text) -> Int = number::parse_whole_int, "the decimal number in the text, or 0 if there is none";
             98 HasPrefix(Str, Str) -> Bool = string::has_prefix, "whether the first string starts with the second";
 
-            $($added)*
+            50 Counted(Bytes, Int) -> Bytes = counted::counted, "a marker byte, the length in digits and CRLF, then the data and CRLF, as in a Redis bulk string";
+            51 CountedEnd(Bytes, Int, Int) -> Int = counted::counted_end, "the end of the counted string at an index, or -1 if no such string with this marker starts there";
+            52 CountedAt(Bytes, Int) -> Bytes = counted::counted_at, "the data of the counted string at an index; fails if there is none";
+            82 Remaining(Int) -> Int = usage::remaining, "how many instructions (0) or temporary bytes (1) the handler has left";
+            19 FailWith(Text) -> Int = failure::fail_with, "always fails with this message, for an `assert` that does not hold";
+            112 Reach(Int) -> Int = observed::reach, "tells a testing tool that the statement at this offset of the source is running";
+            113 Show(Bytes, Bytes, Address) -> Int = observed::show, "passes the site, the value and the process of a `debug` statement to a testing tool";
+            20 FailureReason(Int) -> Text = failure::failure_reason, "why the last attempt failed: the message of its `assert`, or else the kind of error";
+            148 FloatToFixed(Float, Int) -> Text = float::float_to_fixed, "the number with 0 to 40 digits after the point";
+            149 FloatExp(Float) -> Float = math::float_exp, "e to the power of the number";
+            150 FloatLn(Float) -> Float = math::float_ln, "the natural logarithm; fails for a negative number";
+            151 FloatLog2(Float) -> Float = math::float_log2, "the logarithm to base 2; fails for a negative number";
+            152 FloatLog10(Float) -> Float = math::float_log10, "the logarithm to base 10; fails for a negative number";
+            153 FloatPow(Float, Float) -> Float = math::float_pow, "the first number to the power of the second; fails if it is NaN";
+            154 FloatSin(Float) -> Float = math::float_sin, "the sine of an angle in radians; fails for infinity";
+            155 FloatCos(Float) -> Float = math::float_cos, "the cosine of an angle in radians; fails for infinity";
+            156 FloatTan(Float) -> Float = math::float_tan, "the tangent of an angle in radians; fails for infinity";
+            157 FloatAsin(Float) -> Float = math::float_asin, "the arcsine; fails outside -1 to 1";
+            158 FloatAcos(Float) -> Float = math::float_acos, "the arccosine; fails outside -1 to 1";
+            159 FloatAtan(Float) -> Float = math::float_atan, "the arctangent";
+            160 FloatAtan2(Float, Float) -> Float = math::float_atan2, "the angle of the point with this y and x";
+            176 DecimalOperand(Int, Int, Int) -> Bytes = decimal::decimal_operand, "the left operand of a decimal operation: its two fields, and 8 times the places plus the rounding";
+            177 DecimalMul(Bytes, Int, Int) -> Bytes = decimal::decimal_mul, "the fields of the product of an operand and a decimal, in 16 little-endian bytes; empty if there is no result";
+            178 DecimalDiv(Bytes, Int, Int) -> Bytes = decimal::decimal_div, "like `decimal_mul`, but for the quotient";
+            179 DecimalRem(Bytes, Int, Int) -> Bytes = decimal::decimal_rem, "like `decimal_mul`, but for the remainder";
+            180 DecimalParse(Text) -> Bytes = decimal::decimal_parse, "like `decimal_mul`, but for the number in a text";
+            181 DecimalToText(Int, Int, Int) -> Text = decimal::decimal_to_text, "the decimal with these fields, with at least this many places; empty if any of them is invalid";
+            182 DecimalIsSmall(Int, Int) -> Bool = decimal::decimal_is_small, "whether these are the fields of a decimal that is too small for a sum to overflow";
+            183 DecimalCarry(Int, Int) -> Int = decimal::decimal_carry, "what must go from the sum of two fractions to the sum of their whole parts: -1, 0 or 1";
+            192 ShareBytes(Bytes, Int, Int) -> Bytes = slices::share_bytes, "like `slice_bytes`, but a long result shares its bytes with the argument";
+            193 ShareText(Text, Int, Int) -> Text = slices::share_text, "like `slice_text`, but a long result shares its bytes with the argument";
+            194 ShareTrimmed(Text) -> Text = slices::share_trimmed, "like `trim`, but a long result shares its bytes with the argument";
+            195 FindFromEnd(Str, Str) -> Int = string::find_from_end, "like `find_last`, but costs only the bytes from that index on";
+            196 Repeat(Str, Int) -> Str = string::repeat, "the string this many times; empty unless the number is positive";
+            197 ShareAsBytes(Str) -> Bytes = slices::share_as_bytes, "like `to_bytes`, but repeated calls share one copy of a long string of the state";
         }
     };
 }
-pub(crate) use released_rows;
+pub(crate) use native_table;
 
 macro_rules! natives {
     ($($code:literal $name:ident($($ty:ident),*) -> $result:ident = $module:ident::$method:ident, $meaning:literal;)+) => {
@@ -207,22 +196,6 @@ impl Native {
     /// Whether 0.1.2 lacks it.
     pub(crate) fn is_after_format_7(self) -> bool {
         matches!(self as u32, 20 | 148..FIRST_EXTENSION)
-    }
-}
-
-pub mod released {
-    //! The native functions of the release `f4d0b75`.
-    //!
-    //! [`Native`] never grows, so an exhaustive `match` keeps compiling. [`Native::from_number`] returns `None` for a newer function.
-
-    pub use super::{FIRST_EXTENSION, MAX_NATIVE_ARGUMENTS, NativeType};
-
-    super::released_rows!(natives);
-
-    impl From<Native> for super::Native {
-        fn from(native: Native) -> Self {
-            Self::from_number(native as u32).expect("the table includes the released rows")
-        }
     }
 }
 

@@ -2,7 +2,7 @@
 
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::recovery::{Recovery, Released};
-use pasc_vm::process::{Handled, Input, Lockstep, Options, Process};
+use pasc_vm::process::{Handled, Hardened, Input, Options, Process};
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value, wire};
 
@@ -37,7 +37,7 @@ pub(super) fn measure(program: &Program, rows: usize) -> Vec<[Result<Used, Strin
     costs
 }
 
-fn run(process: &mut Process<Lockstep>, program: &Program, row: usize) -> Result<Used, String> {
+fn run(process: &mut Process<Hardened>, program: &Program, row: usize) -> Result<Used, String> {
     let record = |name: &str| {
         let message = program.find_message(name).unwrap();
         program.message_record(message).unwrap()

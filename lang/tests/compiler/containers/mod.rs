@@ -7,7 +7,7 @@ mod growth;
 
 use pasc_lang::SourceFile;
 use pasc_vm::frame::{self, Frame, Header};
-use pasc_vm::process::{Handled, Input, Lockstep, Options, Process};
+use pasc_vm::process::{Handled, Hardened, Input, Options, Process};
 use pasc_vm::seeded::SplitMix64;
 use pasc_vm::{Program, Value, wire};
 use std::collections::{BTreeMap, VecDeque};
@@ -19,7 +19,7 @@ type Step = [i64; 3];
 
 struct Machine {
     program: Program,
-    process: Process<Lockstep>,
+    process: Process<Hardened>,
     inputs: u64,
 }
 

@@ -29,7 +29,7 @@ use pasc_host::compact::Origin;
 use pasc_host::config::Durability;
 use pasc_host::guard::Damaged;
 use pasc_vm::frame::Frame;
-use pasc_vm::peers::INTRODUCTION;
+use pasc_vm::versions::INTRODUCTION;
 use receiver::pause_after;
 use std::collections::VecDeque;
 use std::sync::Arc;

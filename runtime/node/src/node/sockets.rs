@@ -23,7 +23,7 @@ use pasc_core::settings::Peer;
 use pasc_host::guard::{Damaged, checksum};
 use pasc_host::machine::{End, Machine};
 use pasc_vm::process::Batch;
-use pasc_vm::trap::TrapKind;
+use pasc_vm::trap::Trap;
 use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 
@@ -80,7 +80,7 @@ impl Driver for Sockets {
         let end = policy.apply(|| hosted.handle(input, now, results));
         match &end {
             // Copies that differed before the input came say nothing about it.
-            End::Stopped(why) if hosted.machine().trap() != Some(TrapKind::State) => {
+            End::Stopped(why) if hosted.machine().trap() != Some(Trap::State) => {
                 watchdog::suspect_input(input, why);
             }
             _ => watchdog::leave_handler(),

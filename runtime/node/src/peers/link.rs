@@ -22,7 +22,7 @@ use pasc_core::membership::Membership;
 use pasc_core::processes::Processes;
 use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
-use pasc_vm::peers::introduction;
+use pasc_vm::versions::introduction;
 use serde::Serialize;
 use std::hash::{Hash, Hasher};
 use std::io::{self, Read};

@@ -30,7 +30,7 @@ use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
 use pasc_host::control::HOST;
 use pasc_host::guard::{Damaged, Guarded};
-use pasc_vm::peers::INTRODUCTION;
+use pasc_vm::versions::INTRODUCTION;
 use signal::{Hello, Signal};
 use std::hash::{Hash, Hasher};
 use std::time::Instant;

@@ -53,8 +53,7 @@ pub(crate) fn enter_handler(process: usize, kind: Option<u64>, length: usize, ma
     }
     let [address, size] = match machine {
         Machine::Plain(process) => extent(&**process),
-        Machine::Lockstep(process) => extent(&**process),
-        Machine::Sequential(process) => extent(&**process),
+        Machine::Hardened(process) => extent(&**process),
     };
     MACHINE[0].store(address, Relaxed);
     MACHINE[1].store(size, Relaxed);
@@ -137,7 +136,7 @@ mod tests {
     #[test]
     fn the_position_moves_while_a_handler_uses_up_instructions() {
         threads::enrol(threads::MAIN, true);
-        for mode in [ModeName::Plain, ModeName::Lockstep] {
+        for mode in [ModeName::Plain, ModeName::Hardened] {
             assert!((20..32).any(|power| count_positions(mode, 1 << power) > 10));
         }
     }

@@ -20,8 +20,8 @@ macro_rules! in_mode {
                 type $M = pasc_vm_probed::process::Plain;
                 $run
             }
-            $crate::ModeName::Lockstep | $crate::ModeName::Sequential => {
-                type $M = pasc_vm_probed::process::Lockstep;
+            $crate::ModeName::Hardened => {
+                type $M = pasc_vm_probed::process::Hardened;
                 $run
             }
         }

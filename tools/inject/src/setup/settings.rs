@@ -36,7 +36,7 @@ pub struct Settings {
 impl Default for Settings {
     fn default() -> Settings {
         Settings {
-            mode: ModeName::Lockstep,
+            mode: ModeName::Hardened,
             samples: None,
             seed: 0,
             threads: std::thread::available_parallelism().map_or(1, usize::from),

@@ -221,7 +221,7 @@ fn two_faults_in_one_message_can_be_silent_and_are_replayed_together() {
             None => fault.replacen("b.", "a.", 1),
         };
         let two = parse_fault(&format!("{}+{step}:{other}", shown.fault)).unwrap();
-        let replayed = replay(&workload, ModeName::Lockstep, &[], &two, Happening::Once).unwrap();
+        let replayed = replay(&workload, ModeName::Hardened, &[], &two, Happening::Once).unwrap();
         replayed == Outcome::Sdc
     });
     assert!(again.count() > 0, "{:?}", both.sdc_list);

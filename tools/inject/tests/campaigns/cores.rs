@@ -5,7 +5,7 @@ use pasc_inject::{WorkloadInput, catch_quietly, frames, is_intact};
 use pasc_vm_probed::cores::{SecondCore, set_second_core};
 use pasc_vm_probed::instructions::{Instruction, NativeId, Word};
 use pasc_vm_probed::probe::{Check, Input, Judged, Machine, Operation, session, set_defect};
-use pasc_vm_probed::process::{Lockstep, Options};
+use pasc_vm_probed::process::{Hardened, Options};
 use pasc_vm_probed::{Program, limits::Limits};
 use std::collections::BTreeSet;
 
@@ -44,7 +44,7 @@ fn run(
     inputs: &[WorkloadInput],
     cores: Cores,
 ) -> Vec<Judged> {
-    let mut machine = Machine::<Lockstep>::start(program, options).unwrap();
+    let mut machine = Machine::<Hardened>::start(program, options).unwrap();
     match cores {
         Cores::One(defect) => spoil_core(defect, true),
         Cores::Two([first, second]) => {

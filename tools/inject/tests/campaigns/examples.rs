@@ -23,7 +23,7 @@ fn no_fault_is_silent_in_the_hardened_mode() {
         let workload = example(name);
         let report = run(
             &workload,
-            &settings(ModeName::Lockstep, samples),
+            &settings(ModeName::Hardened, samples),
             &|_, _| {},
         )
         .unwrap();
@@ -74,7 +74,7 @@ on Get(m) { reply Value { value } }
 #[ignore = "second tier: slow"]
 fn all_faults_of_a_class_behave_alike() {
     let workload = program("adder", ADDER, ADDER_TRACE);
-    for mode in [ModeName::Plain, ModeName::Lockstep] {
+    for mode in [ModeName::Plain, ModeName::Hardened] {
         for only in [
             "register",
             "fuel",
@@ -140,7 +140,7 @@ fn faults_beyond_the_model_are_run_for_information() {
     for happening in [Happening::Stuck, Happening::Both] {
         let settings = Settings {
             happening,
-            ..settings(ModeName::Lockstep, SAMPLES)
+            ..settings(ModeName::Hardened, SAMPLES)
         };
         let report = run(&workload, &settings, &|_, _| {}).unwrap();
         assert_eq!(report.injected, SAMPLES);

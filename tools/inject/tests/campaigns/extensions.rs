@@ -8,7 +8,7 @@ use pasc_vm::error::ErrorCode;
 use pasc_vm::extension::{Error, Extension, register};
 use pasc_vm::frame::{self, Header};
 use pasc_vm::process::{Handled, Mode};
-use pasc_vm::{Failure, Input, Lockstep, Options, Plain, Process, Program};
+use pasc_vm::{Failure, Hardened, Input, Options, Plain, Process, Program};
 use std::sync::atomic::{AtomicU8, Ordering};
 
 /// Returns all the bytes of the current message so far.
@@ -75,7 +75,7 @@ fn handle<M: Mode>(body: &str) -> Result<(), Failure> {
 }
 
 fn error_of(body: &str) -> ErrorCode {
-    match handle::<Lockstep>(body) {
+    match handle::<Hardened>(body) {
         Err(Failure::Error(error)) => error.code,
         other => panic!("{other:?}"),
     }
@@ -89,7 +89,7 @@ fn each_lane_has_an_instance_that_remembers_one_message() {
         assert last == b"ab" and extension("collect", b"b") == b"abb"
     "#;
     assert_eq!(handle::<Plain>(body), Ok(()));
-    assert_eq!(handle::<Lockstep>(body), Ok(()));
+    assert_eq!(handle::<Hardened>(body), Ok(()));
 }
 
 #[test]
@@ -100,7 +100,7 @@ fn failures_are_runtime_errors() {
     );
     register("spend", || Spend);
     let calls = |count| format!(r#"for _ in 0..{count} {{ last = extension("spend", b"") }}"#);
-    assert_eq!(handle::<Lockstep>(&calls(40_000)), Ok(()));
+    assert_eq!(handle::<Hardened>(&calls(40_000)), Ok(()));
     assert_eq!(error_of(&calls(50_000)), ErrorCode::OutOfFuel);
 }
 
@@ -116,7 +116,7 @@ impl Extension for Spend {
 #[test]
 fn a_result_that_differs_between_the_lanes_traps() {
     let body = r#"last = extension("clock", b"")"#;
-    assert!(matches!(handle::<Lockstep>(body), Err(Failure::Trap(_))));
+    assert!(matches!(handle::<Hardened>(body), Err(Failure::Trap(_))));
 }
 
 #[test]
@@ -124,7 +124,7 @@ fn a_program_that_needs_a_missing_extension_is_refused() {
     let program = compile(r#"if last == b"x" { last = extension("missing", last) }"#);
     let stored = pasc_vm::file::read(&pasc_vm::file::write(&program).unwrap()).unwrap();
     assert_eq!(Vec::from_iter(stored.extensions()), ["missing"]);
-    let refusal = Process::<Lockstep>::start(&stored, &Options::reproducible("self")).err();
+    let refusal = Process::<Hardened>::start(&stored, &Options::reproducible("self")).err();
     assert!(
         refusal
             .unwrap()

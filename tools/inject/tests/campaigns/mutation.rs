@@ -53,7 +53,7 @@ fn once(workload: &Workload, without: &[Check], fault: &str) -> Outcome {
     let fault = parse_fault(fault).unwrap();
     replay(
         workload,
-        ModeName::Lockstep,
+        ModeName::Hardened,
         without,
         &fault,
         Happening::Once,

@@ -3,12 +3,12 @@
 use crate::short_or_full;
 use crate::workloads::{ADDER, ADDER_TRACE, example, example_parts, own_program, program};
 use pasc_inject::{Change, Check, OldDamage, Place, Settings, is_intact, run};
-use pasc_vm::process::{Batch, Input, Location, Lockstep, Options, Owner, Process};
+use pasc_vm::process::{Batch, Hardened, Input, Location, Options, Owner, Process};
 use pasc_vm::program::abi::ROOT;
 use pasc_vm_probed as probed;
 use pasc_vm_probed::probe::{Judged, Machine, Plan, session};
 
-type Fault<'f> = &'f dyn Fn(&mut Process<Lockstep>);
+type Fault<'f> = &'f dyn Fn(&mut Process<Hardened>);
 
 /// Runs an example with one fault before each input, and returns all that it sends and saves.
 fn run_damaged(name: &str) -> impl FnMut(Fault, bool) -> (Batch, Vec<u8>) {
@@ -20,7 +20,7 @@ fn run_damaged(name: &str) -> impl FnMut(Fault, bool) -> (Batch, Vec<u8>) {
     let program = Box::leak(Box::new(program));
     let program = pasc_vm::verify::Verified::new(program).unwrap();
     move |damage, is_damaged| {
-        let mut process = Process::<Lockstep>::start_verified(program, &options).unwrap();
+        let mut process = Process::<Hardened>::start_verified(program, &options).unwrap();
         process.enable_repair();
         let mut batch = Batch::default();
         for input in &inputs {
@@ -76,7 +76,7 @@ state {
 }";
     let source = pasc_lang::SourceFile::new("owners.pasc", source);
     let program = pasc_lang::compile(&source).unwrap().program;
-    let mut process = Process::<Lockstep>::start(&program, &Options::reproducible("p")).unwrap();
+    let mut process = Process::<Hardened>::start(&program, &Options::reproducible("p")).unwrap();
     process.enable_repair();
     let words = process.copies()[0].to_vec();
     let holding = |bytes: &[u8; 8]| {
@@ -156,7 +156,7 @@ fn old_damage_and_the_same_flip_in_the_other_lane_need_the_comparison_of_reads()
     let program = postcard::from_bytes(&postcard::to_stdvec(&program).unwrap()).unwrap();
     let options = probed::Options::reproducible(&options.own_address);
     let input = probed::Input::new(inputs[0].ordinal, inputs[0].time, &inputs[0].frame);
-    let start = || Machine::<probed::Lockstep>::start(&program, &options).unwrap();
+    let start = || Machine::<probed::Hardened>::start(&program, &options).unwrap();
     let right = start().handle(&input);
     let (word, bit) = (ROOT as usize, 4);
     let old = OldDamage {

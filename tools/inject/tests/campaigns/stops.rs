@@ -11,7 +11,7 @@ use pasc_inject::{ModeName, force_stops};
 #[ignore = "second tier: slow"]
 fn a_stop_before_apply_leaves_the_state_and_one_inside_shows() {
     for name in short_or_full(&["counter", "lease", "lww-store"][..], &EXAMPLES) {
-        let stops = force_stops(&example(name), ModeName::Lockstep).unwrap();
+        let stops = force_stops(&example(name), ModeName::Hardened).unwrap();
         let mut inside = 0;
         for stop in &stops {
             let (input, point, site, left) = (stop.input, stop.point, stop.site, stop.left);

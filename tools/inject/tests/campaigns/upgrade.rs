@@ -6,7 +6,7 @@ use pasc_lang::SourceFile;
 use pasc_vm_probed::frame::{Header, build};
 use pasc_vm_probed::probe::session::{self, Plan};
 use pasc_vm_probed::probe::{Change, Fault, Place};
-use pasc_vm_probed::process::{Batch, Input, Lockstep, Mode, Options, Outputs, Plain, Process};
+use pasc_vm_probed::process::{Batch, Hardened, Input, Mode, Options, Outputs, Plain, Process};
 use pasc_vm_probed::recovery::{Recovery, Released};
 use pasc_vm_probed::{Program, Value, wire};
 use std::alloc::{GlobalAlloc, Layout, System};
@@ -135,7 +135,7 @@ fn no_fault_during_an_upgrade_is_silent() {
     let faults = short_or_full(1_000, 5_000);
     IS_BOUNDED.set(true);
     let plain = campaign::<Plain>(faults);
-    let found = campaign::<Lockstep>(faults);
+    let found = campaign::<Hardened>(faults);
     IS_BOUNDED.set(false);
     // The same faults do harm where nothing is compared.
     assert!(plain.silent.len() > faults / 100, "{}", plain.silent.len());

@@ -11,7 +11,7 @@ use pasc_console::output::print;
 use pasc_lang::codes::CODES;
 use pasc_traces::near::did_you_mean;
 use pasc_vm::error::{ErrorCode, Refusal};
-use pasc_vm::trap::TrapKind;
+use pasc_vm::trap::Trap;
 use std::fmt::Write;
 
 /// Explain a code such as E0102, or an instruction such as load_state
@@ -62,7 +62,7 @@ fn entries() -> Vec<Entry> {
     };
     let errors = ErrorCode::ALL.iter().map(|code| (code.code(), code.text()));
     let refusals = Refusal::ALL.iter().map(|code| (code.code(), code.text()));
-    let traps = TrapKind::ALL.iter().map(|trap| {
+    let traps = Trap::ALL.iter().map(|trap| {
         let number = format!("T{:02}", trap.code());
         (number, trap.text())
     });

@@ -132,7 +132,7 @@ impl Request<'_> {
             options.clone(),
         );
         let programs = [program.clone()];
-        let plan = Plan::new(&job, &programs, ModeName::Lockstep, None)?;
+        let plan = Plan::new(&job, &programs, ModeName::Hardened, None)?;
         let mut sample = Sample {
             options,
             source,

@@ -19,7 +19,7 @@ use pasc_lang::testing::Script;
 use pasc_traces::Whose;
 use pasc_vm::Program;
 use pasc_vm::extension::observer;
-use pasc_vm::process::{Lockstep, Mode, Options};
+use pasc_vm::process::{Hardened, Mode, Options};
 use pasc_vm::program::HandlerId;
 use runner::Runner;
 
@@ -52,7 +52,7 @@ pub fn run_script(
     };
     let results: Vec<_> = modes.iter().map(run).collect();
     let mode = match reported_mode(modes, &results) {
-        ModeName::Lockstep => Lockstep::NAME,
+        ModeName::Hardened => Hardened::NAME,
         other => other.label(),
     };
     (mode, common_failure(results))
@@ -105,8 +105,8 @@ pub fn message(
 fn reported_mode(modes: &[ModeName], results: &[(&str, Option<FailedTest>)]) -> ModeName {
     let ranked = modes.iter().zip(results);
     let best =
-        ranked.min_by_key(|(mode, (_, failed))| (failed.is_none(), **mode != ModeName::Lockstep));
-    best.map_or(ModeName::Lockstep, |(mode, _)| *mode)
+        ranked.min_by_key(|(mode, (_, failed))| (failed.is_none(), **mode != ModeName::Hardened));
+    best.map_or(ModeName::Hardened, |(mode, _)| *mode)
 }
 
 /// The failure of a test that ran in several modes; nothing if it passed in all. Modes that disagree are named.

@@ -66,7 +66,7 @@ mod tests {
         let source = format!("state {{ total: int = {total} }}");
         let compiled = pasc_lang::compile(&pasc_lang::SourceFile::new("total.pasc", source));
         let program = compiled.expect("it compiles").program;
-        Machine::start(ModeName::Lockstep, &program, &Options::reproducible("a"))
+        Machine::start(ModeName::Hardened, &program, &Options::reproducible("a"))
             .expect("it starts")
     }
 
@@ -74,7 +74,7 @@ mod tests {
     fn a_state_with_one_damaged_copy_may_be_loaded_but_no_other() {
         for copy in 0..2 {
             let (mut states, mut damaged) = (States::default(), machine(1));
-            damaged.flip(copy, pasc_vm::state::ROOT as usize, 7);
+            damaged.flip(copy, pasc_vm::abi::ROOT as usize, 7);
             states.add(&mut damaged, true);
             assert!(states.digests.is_empty());
             states.check("a", &mut machine(1));

@@ -55,14 +55,14 @@ pub(crate) fn recover(
 #[expect(clippy::large_enum_variant, reason = "the larger one is the usual one")]
 pub(crate) enum Probed {
     Plain(Machine<probed::process::Plain>),
-    Lockstep(Machine<probed::process::Lockstep>),
+    Hardened(Machine<probed::process::Hardened>),
 }
 
 macro_rules! each {
     ($probed:expr, $machine:ident => $with:expr) => {
         match $probed {
             Probed::Plain($machine) => $with,
-            Probed::Lockstep($machine) => $with,
+            Probed::Hardened($machine) => $with,
         }
     };
 }
@@ -76,9 +76,7 @@ impl Probed {
     ) -> Option<Probed> {
         Some(match mode {
             ModeName::Plain => Probed::Plain(Machine::start(program, options).ok()?),
-            ModeName::Lockstep | ModeName::Sequential => {
-                Probed::Lockstep(Machine::start(program, options).ok()?)
-            }
+            ModeName::Hardened => Probed::Hardened(Machine::start(program, options).ok()?),
         })
     }
 
@@ -102,7 +100,7 @@ impl Probed {
     pub(crate) fn take_back(&mut self, other: &Probed, constants: bool) {
         match (self, other) {
             (Probed::Plain(this), Probed::Plain(other)) => this.take_back(other, constants),
-            (Probed::Lockstep(this), Probed::Lockstep(other)) => this.take_back(other, constants),
+            (Probed::Hardened(this), Probed::Hardened(other)) => this.take_back(other, constants),
             _ => {}
         }
     }
@@ -111,7 +109,7 @@ impl Probed {
     pub(crate) fn is_same(&self, other: &Probed) -> bool {
         match (self, other) {
             (Probed::Plain(this), Probed::Plain(other)) => this.is_same(other, true),
-            (Probed::Lockstep(this), Probed::Lockstep(other)) => this.is_same(other, true),
+            (Probed::Hardened(this), Probed::Hardened(other)) => this.is_same(other, true),
             _ => false,
         }
     }
@@ -120,7 +118,7 @@ impl Probed {
     pub(crate) fn phases(&self) -> u32 {
         let phases = match self {
             Probed::Plain(_) => Machine::<probed::process::Plain>::phases(),
-            Probed::Lockstep(_) => Machine::<probed::process::Lockstep>::phases(),
+            Probed::Hardened(_) => Machine::<probed::process::Hardened>::phases(),
         };
         phases.len() as u32
     }

@@ -215,7 +215,7 @@ impl<'c> Process<'c> {
         everywhere: bool,
     ) -> Option<String> {
         let copies = machine.copies();
-        let (first, root) = (copies.first()?, pasc_vm::state::ROOT as usize);
+        let (first, root) = (copies.first()?, pasc_vm::abi::ROOT as usize);
         // The variables come first, and the latest data last. In between, a service keeps its program.
         let used: Vec<usize> = (root..first.len())
             .filter(|word| first[*word] != 0)

@@ -368,7 +368,7 @@ mod tests {
         let source =
             pasc_lang::SourceFile::new("main.pasc", "message Ping {}\non Ping {}".to_owned());
         let program = pasc_lang::compile_once(&source, false).expect("a program");
-        let started = Machine::start(ModeName::Lockstep, &program, &Options::reproducible("shop"));
+        let started = Machine::start(ModeName::Hardened, &program, &Options::reproducible("shop"));
         let mut machine = started.expect("a machine");
         let (mut transcript, mut results) = (Transcript::default(), Batch::default());
         let limits = pasc_host::version::unlimited();

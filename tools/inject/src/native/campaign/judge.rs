@@ -8,7 +8,7 @@ use crate::native::child::protocol::{Digest, Kind};
 use crate::native::tracer::run::{Piece, Run};
 use crate::native::tracer::tracee::Exit;
 use crate::{Outcome, Outputs, compare, compare_record, frames, is_intact, is_recovered, is_taken};
-use pasc_vm::state::ROOT;
+use pasc_vm::abi::ROOT;
 use std::rc::Rc;
 
 /// The bytes of a snapshot before the number of its words, and before its words.

@@ -17,7 +17,7 @@ use nix::sys::personality::{self, Persona};
 use nix::sys::signal::{Signal, raise};
 use pasc_vm::cores::{SecondCore, set_second_core};
 use pasc_vm::limits::Limits;
-use pasc_vm::process::{Lockstep, Mode, Options, Plain};
+use pasc_vm::process::{Hardened, Mode, Options, Plain};
 use protocol::{
     Digest, Entry, Event, Given, Handled, Kind, MAX_EXTENTS, MAX_INPUTS, Places, encode, epoch,
 };
@@ -143,7 +143,7 @@ fn started() -> Result<(), ()> {
     }
     let subject = match given.mode {
         ModeName::Plain => subject::<Plain>(&given),
-        ModeName::Lockstep | ModeName::Sequential => subject::<Lockstep>(&given),
+        ModeName::Hardened => subject::<Hardened>(&given),
     };
     match subject {
         Ok(subject) => run(given, subject),

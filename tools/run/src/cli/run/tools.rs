@@ -120,7 +120,7 @@ impl Studied<'_> {
 
     /// Runs once, and returns the first process with exactly the inputs that it got.
     pub fn workload(&self) -> Result<(crate::process::Subject, Vec<Record>), Failed> {
-        let (_, plan) = self.plan(ModeName::Lockstep, load::program)?;
+        let (_, plan) = self.plan(ModeName::Hardened, load::program)?;
         let mut replay = Replay::open(&plan)?;
         let inputs = replay.inputs(&mut start_machines(&plan, None)?);
         for doubt in &replay.doubts {
@@ -150,5 +150,5 @@ pub(crate) fn check_job(file: &JobFile) -> Result<(), Failed> {
     let request = Request::of_file(RunArgs::default(), &file.path, file.without_files())?;
     // The caller shows the diagnostics of programs.
     let (programs, _) = record(false, || programs(&request.job, load::program));
-    request.plan(&programs?, ModeName::Lockstep, None).map(drop)
+    request.plan(&programs?, ModeName::Hardened, None).map(drop)
 }

@@ -5,7 +5,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, Target};
 use pasc_console::report::{count, painted, record, say};
 use pasc_lang::SourceFile;
-use pasc_vm::process::{Lockstep, Mode};
+use pasc_vm::process::{Hardened, Mode};
 use serde_json::json;
 use std::fmt::Write;
 use std::path::{Path, PathBuf};
@@ -115,7 +115,7 @@ impl Report {
             file: name,
             name,
             line: 1,
-            mode: Lockstep::NAME,
+            mode: Hardened::NAME,
             seconds: since.elapsed().as_secs_f64(),
             failure: (code != Code::Done).then_some((None, said.trim_end())),
         })?;

@@ -91,7 +91,7 @@ impl Launch {
             Resident {
                 origin: Origin {
                     program,
-                    mode: ModeName::Lockstep,
+                    mode: ModeName::Hardened,
                     options,
                 },
                 durability,
