@@ -66,7 +66,7 @@ def inject(example: str, mode: str, *options: object) -> list[Report]:
         file = pathlib.Path(folder, "report.json")
         inputs = [f"examples/{example}/{example}.pasc", "--trace", f"examples/{example}/trace.jsonl"]
         # Exit code 1 means that a fault was silent, which the report counts.
-        pasc("inject", *inputs, "--mode", mode, "--json", file, *options, allowed=(0, 1))
+        pasc("inject", *inputs, "--mode", mode, "--report", file, *options, allowed=(0, 1))
         reports = json.loads(file.read_text())
     return reports if isinstance(reports, list) else [reports]
 

@@ -48,7 +48,7 @@ def simulate(size: int, message_us: float, seed: int) -> float:
     settings += [f"load.params.keys={KEYS_PER_CLIENT}", f'load.params.delay="{DELAY_MS}ms"']
     program = built(PASC, SERVERS / "simplekv/simplekv.pasc")
     settings += [f'store.program="{program}"', *(f"store.{setting}" for setting in SETTINGS)]
-    options = ["--json=-", f"--seed={seed}", f"--for={DELAY_MS + WINDOW_MS}ms", *(f"--set=process.{setting}" for setting in settings)]
+    options = ["--report=-", f"--seed={seed}", f"--for={DELAY_MS + WINDOW_MS}ms", *(f"--set=process.{setting}" for setting in settings)]
     report = json.loads(subprocess.check_output([PASC, "sim", ROOT / "benches/programs/scaling/cluster.toml", *options]))
     # The simulator counts whole microseconds, so correct for the rounding.
     return int(report["sent"]["Write"]) * 1000 / WINDOW_MS * takes_us / message_us

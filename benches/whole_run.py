@@ -75,7 +75,7 @@ def main() -> int:
         (folder / "till.pasc").write_bytes((ROOT / "tests/faults/run/till.pasc").read_bytes())
         for title, (trace, options) in WORKLOADS.items():
             print(f"== {title}", flush=True)
-            command = [os.path.abspath(PASC), "inject", "till.pasc", "--trace", trace, "--level", "run", "--json", "-"]
+            command = [os.path.abspath(PASC), "inject", "till.pasc", "--trace", trace, "--level", "run", "--report", "-"]
             command += [f"--samples={args.samples // len(WORKLOADS)}", *further, "--", *options]
             with open(folder / "trace.jsonl") as stdin:
                 campaign = subprocess.run(command, cwd=folder, stdin=stdin, stdout=subprocess.PIPE, check=False)

@@ -88,9 +88,6 @@ enum Command {
     #[cfg(feature = "inject")]
     Profile(run::profile::ProfileArgs),
     Listing(commands::listing::ListingArgs),
-    /// The earlier name of `pasc listing`; it names new listings NAME.pasc.snap
-    #[command(hide = true)]
-    Snapshot(commands::listing::ListingArgs),
     /// Serve a program over HTTP, or run a built-in server for ZooKeeper or Redis clients
     Serve(node::serve::ServeArgs),
     /// Show in your terminal what a flipped bit does to servers with and without protection
@@ -247,7 +244,6 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         Command::Profile(args) => run::profile::profile(args),
         Command::Trace(command) => run::trace::trace(command),
         Command::Listing(args) => commands::listing::listing(args, Extension::Listing),
-        Command::Snapshot(args) => commands::listing::listing(args, Extension::Snap),
         Command::Disasm(args) => commands::disasm::disasm(args),
         Command::Completions(args) => manual::completions(args, Cli::command()),
         Command::Man(args) => manual::man(args, Cli::command()),

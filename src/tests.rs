@@ -6,7 +6,7 @@ use clap::{Command, CommandFactory};
 use std::collections::BTreeSet;
 
 /// These commands reach no cluster and no data directory, or only read them.
-const HARMLESS: &str = "build check compare completions demo disasm explain explore fmt inject listing lsp man model new profile run verify sim snapshot \
+const HARMLESS: &str = "build check compare completions demo disasm explain explore fmt inject listing lsp man model new profile run verify sim \
                         status test trace watch";
 
 /// Commands with all their options, or single options. Each has the reason why the simulator does without it.
@@ -114,29 +114,4 @@ fn every_command_that_changes_a_cluster_is_simulated_or_excused() {
         [""; 0],
         "these do not exist"
     );
-}
-
-#[test]
-fn released_spellings_of_renamed_options_still_parse() {
-    let cli = Cli::command();
-    for (line, old, new) in [
-        ("run p --trace t OPTION", "--check", "--invariants"),
-        ("backup c b OPTION", "--check", "--verify"),
-        ("send c p m OPTION a", "--from", "--sender"),
-        ("explore p OPTION a", "--from", "--sender"),
-        ("simplekv import --target b OPTION a", "--from", "--source"),
-        ("simplekv export --source a OPTION b", "--to", "--target"),
-        ("sim p OPTION f", "--json", "--report"),
-        ("model c OPTION f", "--json", "--report"),
-        ("inject p --trace t OPTION f", "--json", "--report"),
-        ("profile p --trace t OPTION f", "--json", "--report"),
-    ] {
-        let parse = |option| {
-            let line = format!("pasc {}", line.replace("OPTION", option));
-            cli.clone()
-                .try_get_matches_from(line.split(' '))
-                .expect(&line)
-        };
-        assert_eq!(parse(old), parse(new));
-    }
 }

@@ -94,7 +94,7 @@ pub(crate) struct InjectArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) html: Option<PathBuf>,
     /// Write the report as JSON
-    #[arg(long = "report", alias = "json", value_name = "FILE")]
+    #[arg(long = "report", value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// Save the progress in this file; after an interruption, run the same command again to continue
     #[arg(long, value_name = "FILE")]

@@ -64,7 +64,7 @@ pub(crate) struct BackupArgs {
     /// The backup to write, or to check
     file: PathBuf,
     /// Take no backup, but verify the checksums of this one and load its state
-    #[arg(long = "verify", alias = "check", conflicts_with_all = ["name", "wait", "force", "replace", "no_load"])]
+    #[arg(long = "verify", conflicts_with_all = ["name", "wait", "force", "replace", "no_load"])]
     check: bool,
     /// Ask only this node [default: the first that has all writes, or else all nodes]
     #[arg(long, value_name = "NODE")]

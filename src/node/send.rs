@@ -30,12 +30,7 @@ pub(crate) struct SendArgs {
     /// The message, in the syntax of the pasc language or as JSON; see the examples below
     message: String,
     /// Address of the sender
-    #[arg(
-        long = "sender",
-        alias = "from",
-        value_name = "ADDRESS",
-        default_value = "pasc-send"
-    )]
+    #[arg(long = "sender", value_name = "ADDRESS", default_value = "pasc-send")]
     from: String,
     /// Number of answers to wait for
     #[arg(long, value_name = "N", default_value_t = 1)]

@@ -29,15 +29,10 @@ enum Action {
 #[derive(Args)]
 struct CopyArgs {
     /// The source, as HOST:PORT or a `redis://` or `rediss://` URL; repeat it if no node has all keys
-    #[arg(
-        long = "source",
-        alias = "from",
-        value_name = "ADDRESS",
-        required = true
-    )]
+    #[arg(long = "source", value_name = "ADDRESS", required = true)]
     from: Vec<String>,
     /// The target
-    #[arg(long = "target", alias = "to", value_name = "ADDRESS")]
+    #[arg(long = "target", value_name = "ADDRESS")]
     to: String,
     /// Delete all keys of the target first
     #[arg(long)]

@@ -37,7 +37,7 @@ pub(super) struct InputArgs {
     #[arg(long, value_name = "NAME")]
     pub(super) message: Vec<String>,
     /// Address of a sender; can be repeated [default: p1, p2, p3 and the addresses in the program]
-    #[arg(long = "sender", alias = "from", value_name = "ADDRESS")]
+    #[arg(long = "sender", value_name = "ADDRESS")]
     pub(super) from: Vec<String>,
     /// Random seed; the same seed gives the same inputs
     #[arg(long, default_value_t = 0, value_name = "NUMBER")]

@@ -33,7 +33,7 @@ pub(crate) struct ProfileArgs {
     #[arg(long, value_enum, default_value_t = By::Time, value_name = "WHAT")]
     by: By,
     /// Write the complete profile as JSON
-    #[arg(long = "report", alias = "json", value_name = "FILE")]
+    #[arg(long = "report", value_name = "FILE")]
     json: Option<PathBuf>,
     /// Seed for the program's random numbers [default: 0]
     #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]

@@ -74,7 +74,7 @@ pub(crate) struct SimArgs {
     #[arg(long)]
     pub(crate) chart_internals: bool,
     /// Write the results as JSON; `-` writes to stdout
-    #[arg(long = "report", alias = "json", value_name = "FILE")]
+    #[arg(long = "report", value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
     /// If a run fails, find a smaller run with the same failure, and write it to this directory
     #[arg(long, value_name = "DIRECTORY")]

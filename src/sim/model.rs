@@ -29,7 +29,7 @@ pub(crate) struct ModelArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) chart: Vec<PathBuf>,
     /// Write the results as JSON; `-` writes to stdout
-    #[arg(long = "report", alias = "json", value_name = "FILE")]
+    #[arg(long = "report", value_name = "FILE")]
     pub(crate) json: Option<PathBuf>,
 }
 

@@ -8,7 +8,7 @@ KEYS = {f"key{number}": f"{number:04}" * 2500 for number in range(400)}
 
 
 def copy(action, source, target, *flags, succeeds=True):
-    return pasc(source, "simplekv", action, "--from", source.address, "--to", target.address, *flags, succeeds=succeeds)
+    return pasc(source, "simplekv", action, "--source", source.address, "--target", target.address, *flags, succeeds=succeeds)
 
 
 def check(*servers):

@@ -263,7 +263,7 @@ fn an_invariant_that_does_not_hold_ends_the_run_with_1() {
     let folder = folder("command_invariant");
     let program = file(&folder, "failing.pasc", FAILING);
     let trace = file(&folder, "trace.jsonl", add(5) + &add(2000) + &add(7));
-    let ran = pasc(&["run", &program, "--trace", &trace, "--check"]);
+    let ran = pasc(&["run", &program, "--trace", &trace, "--invariants"]);
     assert_eq!(ran.code, 1, "{}", ran.err);
     assert!(ran.err.contains("trace.jsonl:2"), "{}", ran.err);
     assert!(

@@ -242,7 +242,7 @@ fn a_run_compares_on_request() {
 #[ignore = "second tier: slow"]
 fn a_simulation_compares_on_request_and_stays_the_same() {
     let report = |more: &[&str]| {
-        let args = ["sim", "servers/paxos/cluster.toml", "--json", "-"];
+        let args = ["sim", "servers/paxos/cluster.toml", "--report", "-"];
         let ran = pasc(&[&args, &["--set", "clients.operations=30"][..], more].concat());
         assert_eq!(ran.code, 0, "{}", ran.err);
         serde_json::from_str::<serde_json::Value>(&ran.out).unwrap()

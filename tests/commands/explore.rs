@@ -78,7 +78,14 @@ fn the_search_and_a_generated_trace_reach_every_line() {
             pasc(&["trace", "generate", &program, &trace, "--count", "500"]).code,
             0
         );
-        let replayed = pasc(&["run", &program, "--trace", &trace, "--check", "--coverage"]);
+        let replayed = pasc(&[
+            "run",
+            &program,
+            "--trace",
+            &trace,
+            "--invariants",
+            "--coverage",
+        ]);
         assert!(replayed.err.contains("refused 0"), "{}", replayed.err);
         for ran in [replayed, pasc(&["explore", &program, "--count", "50000"])] {
             assert!(

@@ -9,7 +9,7 @@ const ACCEPTOR_TRACE: &str = "examples/acceptor/trace.jsonl";
 /// The data of a profile, and what is printed.
 fn profile(folder_name: &str, args: &[&str]) -> (Value, String) {
     let json = text(&folder(folder_name).join("profile.json"));
-    let args = [&["profile"], args, &["--json", &json]].concat();
+    let args = [&["profile"], args, &["--report", &json]].concat();
     let ran = pasc(&args);
     assert_eq!(ran.code, 0, "{}", ran.err);
     let data = std::fs::read_to_string(&json).unwrap();

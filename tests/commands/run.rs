@@ -193,8 +193,6 @@ fn malformed_lines_are_skipped_on_request() {
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(ran.out.contains("\"total\": 3"), "{}", ran.out);
     assert!(ran.summary().ends_with("malformed 1"), "{}", ran.err);
-    assert_eq!(run(&args, &["--malformed", "skip", "--state"]).out, ran.out);
-    assert_eq!(run(&args, &["--malformed", "stop"]).code, 5);
 }
 
 /// A ring of processes that pass a number on, each adding one.
@@ -370,7 +368,13 @@ fn an_error_in_a_function_of_an_invariant_names_the_invariant_in_every_mode() {
     let trace = file(&folder, "trace.jsonl", trace);
     for mode in ["plain", "lockstep", "sequential"] {
         let ran = pasc(&[
-            "run", &program, "--trace", &trace, "--check", "--mode", mode,
+            "run",
+            &program,
+            "--trace",
+            &trace,
+            "--invariants",
+            "--mode",
+            mode,
         ]);
         let place = "shares.pasc:3:27 in handler there is a share";
         assert!(ran.err.contains(place), "{mode}: {}", ran.err);

@@ -130,7 +130,7 @@ fn a_generated_trace_is_in_order_runs_and_depends_on_its_seed_alone() {
     );
     let few = generate(
         "d.jsonl",
-        &["--message", "Other", "--from", "x", "--every", "0"],
+        &["--message", "Other", "--sender", "x", "--every", "0"],
     );
     let lines = std::fs::read_to_string(&few).unwrap();
     assert!(

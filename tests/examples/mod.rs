@@ -159,7 +159,7 @@ fn invariants_hold_along_the_traces() {
     for name in examples() {
         let program = program_of(&name);
         let trace = in_home(&name, "trace.jsonl");
-        let ran = pasc(&["run", &program, "--trace", &trace, "--check"]);
+        let ran = pasc(&["run", &program, "--trace", &trace, "--invariants"]);
         assert_eq!(ran.code, 0, "{}", ran.err);
         assert_eq!(
             ran.out,
@@ -180,7 +180,7 @@ fn money_moves_everywhere_or_nowhere() {
     let args = "examples/coordinator/coordinator.pasc \
         --process p=examples/participant/participant.pasc \
         --process q=examples/participant/participant.pasc \
-        --trace examples/coordinator/bank.jsonl --check";
+        --trace examples/coordinator/bank.jsonl --invariants";
     for mode in MODES {
         let ran = run(args, mode);
         assert_eq!(ran.code, 0, "{mode}: {}", ran.err);
@@ -193,7 +193,7 @@ fn money_moves_everywhere_or_nowhere() {
 fn replicas_that_differ_repair_each_other() {
     let args = "examples/lww-store/lww-store.pasc --self s1 \
         --process s2=examples/lww-store/lww-store.pasc --param s2/peers=[\"s1\"] \
-        --trace examples/lww-store/repair.jsonl --timers auto --check";
+        --trace examples/lww-store/repair.jsonl --timers auto --invariants";
     for mode in MODES {
         let ran = run(args, mode);
         assert_eq!(ran.code, 0, "{mode}: {}", ran.err);
@@ -207,7 +207,7 @@ fn replicas_that_differ_repair_each_other() {
 fn three_servers_elect_a_leader_that_replicates_a_command() {
     let args = "examples/raft/raft.pasc --process raft2=examples/raft/raft.pasc \
         --process raft3=examples/raft/raft.pasc --trace examples/raft/cluster.jsonl \
-        --timers auto --check --state";
+        --timers auto --invariants --state";
     for mode in MODES {
         let ran = run(args, mode);
         assert_eq!(ran.code, 0, "{mode}: {}", ran.err);

@@ -182,7 +182,7 @@ fn an_option_that_would_be_given_in_vain_is_refused() {
 #[test]
 fn the_report_has_the_fields_that_readers_count_on() {
     let json = folder("inject_json").join("report.json");
-    let ran = inject(&["--samples", "500", "--json", &text(&json)]);
+    let ran = inject(&["--samples", "500", "--report", &text(&json)]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     let report = std::fs::read_to_string(&json).expect("written");
     let report: serde_json::Value = serde_json::from_str(&report).expect("JSON");
@@ -293,7 +293,7 @@ on Go(m) {
         (&["--only", "apply."], "apply."),
         (&["--campaign", "state"], "state"),
     ] {
-        let ran = inject(&[&["--samples", "40", "--json", &json], more].concat());
+        let ran = inject(&[&["--samples", "40", "--report", &json], more].concat());
         assert_eq!(ran.code, 0, "{}", ran.err);
         assert!(
             ran.err.contains("No silent corruption in 40 random faults"),
@@ -412,14 +412,14 @@ fn a_run_that_was_interrupted_goes_on_to_the_same_totals() {
     let kept = folder.join("kept");
     let options = ["--samples", "300000", "--threads", "1"];
     assert_eq!(
-        inject(&[&options[..], &["--json", &whole]].concat()).code,
+        inject(&[&options[..], &["--report", &whole]].concat()).code,
         0
     );
     // On a busy machine the signal may come after the end. (Another signal than this one is ignored where
     // the tests run in the background of a shell.)
     let interrupted = (0..20).any(|_| interrupt_half_way(&options, &kept));
     assert!(interrupted, "each of 20 runs ended before the signal came");
-    let resumed = inject(&[&options[..], &["--resume", &text(&kept), "--json", &rest]].concat());
+    let resumed = inject(&[&options[..], &["--resume", &text(&kept), "--report", &rest]].concat());
     assert_eq!(resumed.code, 0, "{}", resumed.err);
     let read = |path: &str| std::fs::read_to_string(path).expect("written");
     assert_eq!(read(&whole), read(&rest));

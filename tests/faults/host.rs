@@ -45,7 +45,14 @@ fn assert_reports(ran: Option<Ran>, code: i32, says: &str) {
 fn sample(campaign: &str, samples: u64) -> Option<Value> {
     let json = text(&folder(campaign).join("report.json"));
     let count = samples.to_string();
-    let ran = inject(&["--campaign", campaign, "--samples", &count, "--json", &json])?;
+    let ran = inject(&[
+        "--campaign",
+        campaign,
+        "--samples",
+        &count,
+        "--report",
+        &json,
+    ])?;
     assert_eq!(ran.code, 0, "{}", ran.err);
     let report: Value = serde_json::from_str(&content(&json)).unwrap();
     assert_eq!(report["injected"], samples);

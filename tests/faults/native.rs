@@ -210,7 +210,7 @@ mod campaigns {
     /// The report of a campaign, without what clocks say.
     fn report(trace: &str, name: &str, options: &[&str]) -> Option<(i32, serde_json::Value)> {
         let json = folder(name).join("report.json");
-        let ran = inject(trace, &[options, &["--json", &text(&json)]].concat())?;
+        let ran = inject(trace, &[options, &["--report", &text(&json)]].concat())?;
         let report = std::fs::read_to_string(&json).unwrap_or_else(|_| panic!("{}", ran.err));
         let mut report: serde_json::Value = serde_json::from_str(&report).expect("JSON");
         let fields = report.as_object_mut().expect("an object");
@@ -357,7 +357,8 @@ mod campaigns {
         assert_eq!(report(&trace, "native_resumed", &options), Some(whole));
         // Now all are on record: there is no rate.
         let json = text(&folder("native_recorded").join("report.json"));
-        let ran = inject(&trace, &[&options[..], &["--json", &json]].concat()).expect("as before");
+        let ran =
+            inject(&trace, &[&options[..], &["--report", &json]].concat()).expect("as before");
         assert!(ran.err.contains("all done before"), "{}", ran.err);
         let recorded = std::fs::read_to_string(&json).expect("written");
         assert!(
@@ -402,7 +403,7 @@ mod campaigns {
             }
             let name = format!("native_target_{number}");
             let json = text(&folder(&name).join("report.json"));
-            let options = [*options, &["--json", &json]].concat();
+            let options = [*options, &["--report", &json]].concat();
             let Some(ran) = inject(&trace, &options) else {
                 return;
             };

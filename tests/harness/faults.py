@@ -109,7 +109,7 @@ def flip_bits(server: Server, protocol: str, count: int, seed: int = 0) -> list[
     report = server.directory / "report.json"
     reset = shlex.join(["rm", "-rf", str(server.data)])
     arguments = ["--server", shlex.join(server.command()), "--load", f"{protocol}={server.address}", "--reset", reset]
-    arguments += ["--samples", str(count), "--seed", str(seed), "--json", str(report)]
+    arguments += ["--samples", str(count), "--seed", str(seed), "--report", str(report)]
     subprocess.run([PASC, "inject", *arguments], cwd=server.directory, check=False)
     if not report.exists():
         sys.exit("FAIL: the campaign did not finish")

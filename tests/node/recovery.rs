@@ -141,7 +141,7 @@ fn a_bit_that_flips_in_a_running_node_reaches_no_client() {
         "40",
     ];
     let report = text(&folder.join("report.json"));
-    let ran = pasc(&[&args[..], &["--json", &report]].concat());
+    let ran = pasc(&[&args[..], &["--report", &report]].concat());
     assert_eq!(ran.code, 0, "{}", ran.err);
     let report: serde_json::Value =
         serde_json::from_slice(&std::fs::read(report).unwrap()).unwrap();

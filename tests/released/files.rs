@@ -60,7 +60,7 @@ fn built_programs_and_binary_traces_give_the_same_outputs_and_state() {
         for program in [SOURCE, &path(release, "notes.pascb")] {
             for mode in crate::common::MODES {
                 let run = ["run", program, "--trace", &trace, "--mode", mode];
-                let ran = pasc(&[&run[..], &["--state", "--check"]].concat());
+                let ran = pasc(&[&run[..], &["--state", "--invariants"]].concat());
                 assert_eq!((ran.code, &ran.out), (0, &expected), "{run:?}: {}", ran.err);
             }
         }
@@ -244,13 +244,6 @@ fn listings_work_under_their_first_names() {
     assert_eq!(code(&["listing", "--accept"]), Some(0));
     assert_eq!(codes(), [Some(0); 2]);
     assert_eq!(names(), ["insta.pasc.snap", "sum.pasc", "sum.pasc.snap"]);
-
-    std::fs::rename(program, project.join("total.pasc")).unwrap();
-    assert_eq!(code(&["snapshot", "--accept"]), Some(0));
-    assert_eq!(
-        names(),
-        ["insta.pasc.snap", "total.pasc", "total.pasc.snap"]
-    );
 }
 
 #[test]

@@ -108,7 +108,7 @@ fn asking_a_service_needs_no_source() {
         cluster.expect("members list", 0, "voter");
         cluster.expect("members remove 2 --wait 120s", 0, "n2 is no member");
         cluster.expect("backup saved --replace --wait 120s", 0, "counter1 loaded");
-        assert_ne!(cluster.run("backup saved --check").code, 0);
+        assert_ne!(cluster.run("backup saved --verify").code, 0);
     };
     for (old, new) in [("+= step", "+= stepp"), ("step", "by"), ("Add", "Plus")] {
         file(&cluster.folder, "counter.pasc", COUNTER.replace(old, new));
@@ -119,5 +119,5 @@ fn asking_a_service_needs_no_source() {
     cluster.expect("reset-time --wait 120s", 0, "members' clocks");
 
     file(&cluster.folder, "counter.pasc", COUNTER);
-    assert_has(&cluster.run("backup saved --check").out, "intact");
+    assert_has(&cluster.run("backup saved --verify").out, "intact");
 }

@@ -10,7 +10,7 @@ fn sim(args: &str) -> (i32, Value) {
 
 /// Runs clusters up to the first that breaks something; the exit code, and the report.
 fn runs(args: &str) -> (i32, Value) {
-    let args = format!("sim servers/paxos/{args} --json -");
+    let args = format!("sim servers/paxos/{args} --report -");
     let ran = pasc(&args.split(' ').collect::<Vec<_>>());
     let report = serde_json::from_str(&ran.out);
     (
@@ -170,7 +170,7 @@ const CLUSTER: &str = "run servers/paxos/paxos.pasc \
     --param store3/replica=paxos3 --param store4/replica=paxos4 \
     --param gateway/replicas=[\"paxos\",\"paxos2\",\"paxos3\",\"paxos4\"] \
     --param gateway/stores=[\"store\",\"store2\",\"store3\",\"store4\"] \
-    --trace servers/paxos/cluster.jsonl --timers auto --check";
+    --trace servers/paxos/cluster.jsonl --timers auto --invariants";
 
 #[test]
 #[ignore = "second tier: slow"]

@@ -37,7 +37,7 @@ invariant "it starts once" { starts <= 1 and (total == 0 or starts == 1) }
 
 /// Runs some seeds, which must pass, and returns how often each fault and event happened.
 fn simulate(cluster: &str, seeds: &str, settings: &[&str]) -> Value {
-    let mut arguments = vec!["sim", cluster, "--seeds", seeds, "--json", "-"];
+    let mut arguments = vec!["sim", cluster, "--seeds", seeds, "--report", "-"];
     arguments.extend(settings.iter().flat_map(|setting| ["--set", setting]));
     let ran = pasc(&arguments);
     assert_eq!(ran.code, 0, "{}{}", ran.out, ran.err);

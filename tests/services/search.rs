@@ -38,9 +38,9 @@ fn expect(ran: &Ran, code: i32, wanted: &str) {
 #[ignore = "second tier: slow"]
 fn a_service_survives_the_default_faults_and_all_of_them_happen() {
     let ran = shop(if is_full() {
-        "--seeds 1000 --json -"
+        "--seeds 1000 --report -"
     } else {
-        "--seeds 60 --json -"
+        "--seeds 60 --report -"
     });
     expect(&ran, 0, "no violations");
     let report: Value = serde_json::from_str(&ran.out).unwrap();
@@ -57,7 +57,7 @@ fn a_service_survives_the_default_faults_and_all_of_them_happen() {
 fn commands_tell_the_truth_when_they_are_interrupted_and_combined() {
     let all = pasc_sim::story::count_round();
     let seeds = if is_full() { all } else { 60 };
-    let ran = shop(&format!("--pairs --seed 0 --seeds {seeds} --json -"));
+    let ran = shop(&format!("--pairs --seed 0 --seeds {seeds} --report -"));
     expect(&ran, 0, "no violations");
     let report: Value = serde_json::from_str(&ran.out).unwrap();
     for key in
@@ -72,7 +72,7 @@ fn commands_tell_the_truth_when_they_are_interrupted_and_combined() {
 fn a_seed_gives_the_same_events_on_any_number_of_threads() {
     let run = |threads| {
         shop(&format!(
-            "--faults all --seed 5 --seeds 8 --all --log - --json - --threads {threads}"
+            "--faults all --seed 5 --seeds 8 --all --log - --report - --threads {threads}"
         ))
         .out
     };
@@ -248,7 +248,7 @@ fn a_cluster_file_can_ask_for_faults_below_the_core() {
         "interruptions",
     ];
     let settings = kinds.map(|kind| format!("--set=faults.{kind}=2"));
-    let command = "sim tests/sim/register.toml --seeds 50 --json - --set faults.asc=0".split(' ');
+    let command = "sim tests/sim/register.toml --seeds 50 --report - --set faults.asc=0".split(' ');
     let ran = pasc(&Vec::from_iter(
         command.chain(settings.iter().map(String::as_str)),
     ));
@@ -278,7 +278,7 @@ fn no_reliable_letter_is_lost_to_slow_workers_and_failing_handlers() {
 #[test]
 #[ignore = "second tier: slow"]
 fn letters_do_not_count_as_injected_faults() {
-    let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 1 --faults none --json -";
+    let command = "sim tests/services/programs/refunds.pasc --trace tests/services/programs/refunds.jsonl --seed 1 --faults none --report -";
     let ran = pasc(&Vec::from_iter(command.split(' ')));
     let report: Value = serde_json::from_str(&ran.out).unwrap();
     let count = |key: &str| report["faults"][key].as_u64().unwrap_or(0);

@@ -17,7 +17,7 @@ fn sim(name: &str, options: &[&str]) -> Ran {
 }
 
 fn json(name: &str, options: &[&str]) -> Json {
-    let ran = sim(name, &[&["--json", "-", "--all"], options].concat());
+    let ran = sim(name, &[&["--report", "-", "--all"], options].concat());
     serde_json::from_str(&ran.out).unwrap_or_else(|error| panic!("{error}: {}{}", ran.out, ran.err))
 }
 

@@ -20,7 +20,7 @@ fn model(options: &[&str]) -> Ran {
                 SMALL,
                 "--set",
                 slots,
-                "--json",
+                "--report",
                 "-",
             ],
             options,

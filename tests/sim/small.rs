@@ -60,7 +60,7 @@ fn a_run_without_reads_ends_with_its_last_answer() {
     let folder = folder("sim_small_ends");
     let cluster = cluster(&folder);
     let log = text(&folder.join("log"));
-    let ran = sim(&cluster, &["--json", "-", "--log", &log]);
+    let ran = sim(&cluster, &["--report", "-", "--log", &log]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     let log = std::fs::read_to_string(&log).unwrap();
     assert!(log.contains(" to an unknown address: Noted "), "{log}");
@@ -74,7 +74,7 @@ fn clients_wait_while_a_server_takes_its_time() {
     let folder = folder("sim_small_takes");
     let cluster = cluster(&folder);
     let options = [
-        "--json",
+        "--report",
         "-",
         "--set",
         "clients.count=20",
@@ -102,7 +102,7 @@ fn a_server_that_is_busy_with_itself_does_not_hold_up_the_run() {
     let cluster = cluster(&folder);
     let busy = SERVER.replace("set beat in 1ms", "set beat in 0s");
     file(&folder, "server.pasc", busy);
-    let ran = sim(&cluster, &["--json", "-"]);
+    let ran = sim(&cluster, &["--report", "-"]);
     assert_ne!(ran.code, 0, "{}", ran.err);
     let report: Json = serde_json::from_str(&ran.out).unwrap();
     assert!(report["messages"].as_u64() < Some(100_000), "{report}");

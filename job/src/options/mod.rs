@@ -26,7 +26,7 @@ pub const FAULTS: &str = "Fault options";
 #[derive(Args, Serialize, Clone, Default, PartialEq)]
 pub struct JobArgs {
     /// Format for printing the messages that the program sends [default: jsonl]
-    #[arg(long, alias = "stdout", value_enum, value_name = "FORMAT")]
+    #[arg(long, value_enum, value_name = "FORMAT")]
     pub output: Option<Format>,
     #[command(flatten)]
     #[serde(flatten)]
@@ -59,7 +59,7 @@ pub struct RecordedArgs {
     #[serde(flatten)]
     pub schedule: ScheduleArgs,
     /// Check the invariants after every message and stop at the first violation
-    #[arg(long = "invariants", alias = "check", overrides_with = "check")]
+    #[arg(long = "invariants", overrides_with = "check")]
     pub check: bool,
     /// With `--expect`: check the invariants only at the end, instead of after every message
     #[arg(long)]

@@ -30,10 +30,19 @@ fn text(value: &Value) -> String {
     }
 }
 
-/// The declarations of some options.
+/// The declarations of some options, as files name them.
 pub fn command<T: Args>() -> Command {
     let command = Command::new("pasc").no_binary_name(true);
-    T::augment_args(command.disable_help_flag(true))
+    T::augment_args(command.disable_help_flag(true)).mut_args(with_name_in_files)
+}
+
+/// A job file says `stdout`, because its tables are named `output`. Expected outputs record `--invariants` as `--check`.
+fn with_name_in_files(option: clap::Arg) -> clap::Arg {
+    match option.get_long() {
+        Some("output") => option.alias("stdout"),
+        Some("invariants") => option.alias("check"),
+        _ => option,
+    }
 }
 
 /// The inverse of [`of`]. A switch can also be turned off, as in `--as-service=false`. The error is one sentence.

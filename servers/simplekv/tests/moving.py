@@ -27,7 +27,7 @@ DEADLINES = "local sum = 0 for _, key in ipairs(redis.call('KEYS', '*')) do sum 
 
 
 def run(action, source, target, *options):
-    command = [PASC, "simplekv", action, "--from", source.address, "--to", target.address, *options]
+    command = [PASC, "simplekv", action, "--source", source.address, "--target", target.address, *options]
     result = subprocess.run(command, capture_output=True, text=True, check=False)
     return result.returncode, result.stdout + result.stderr
 
@@ -61,7 +61,7 @@ def conflict(first, second, node):
     for value, source in enumerate([first, second]):
         source.client().flushall()
         source.client().mset({"same": 1, "other": value})
-    code, output = run("import", first, node, "--replace", "--from", second.address)
+    code, output = run("import", first, node, "--replace", "--source", second.address)
     assert code == 1 and '"other" of database 0 differs' in output and "verified 1 key" in output, output
 
 

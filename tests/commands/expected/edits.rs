@@ -68,7 +68,7 @@ fn edited(source: &str) -> Vec<String> {
 /// What a run shows, without what an edit may change by the way: checksums, source lines, and the numbering of timers.
 fn behaviour(project: &Project, address: &str) -> Option<Vec<String>> {
     let ran = project.run(&format!(
-        "run bank.pasc --trace trace.jsonl --self {address} --state --check"
+        "run bank.pasc --trace trace.jsonl --self {address} --state --invariants"
     ));
     let outputs = ran.out.lines().map(|line| {
         let line = line.split(", \"crc\": ").next().unwrap();

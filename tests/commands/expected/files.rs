@@ -23,7 +23,7 @@ fn in_rust(project: &Project) -> Result<(), String> {
 fn only_an_exact_file_gives_its_options_to_a_run_and_to_the_macro() {
     let (project, saved) = accepted("files_options");
     project.expect(RUN, 0);
-    project.expect(&format!("{RUN} --check"), 0);
+    project.expect(&format!("{RUN} --invariants"), 0);
     assert_has(
         &project.expect(&format!("{RUN} --param fee=4"), 1),
         "recorded with other options: --param=fee=3",

@@ -47,7 +47,7 @@ fn the_programs_execute_every_instruction_and_native_function() {
     let mut opcodes: BTreeSet<&str> = ROWS.iter().map(|row| row.mnemonic).collect();
     let mut natives: BTreeSet<&str> = Native::ALL.iter().map(|it| it.name()).collect();
     for (program, trace) in programs() {
-        let ran = pasc(&["profile", &program, "--trace", &trace, "--json", &json]);
+        let ran = pasc(&["profile", &program, "--trace", &trace, "--report", &json]);
         assert_eq!(ran.code, 0, "{program}: {}", ran.err);
         let profile = std::fs::read(&json).expect("a profile");
         let profile: serde_json::Value = serde_json::from_slice(&profile).expect("JSON");

@@ -78,7 +78,7 @@ fn damaged_backups_are_refused_and_change_nothing() {
     );
     cluster.expect("backup good", 2, "the file exists");
     cluster.expect("backup missing/good", 5, "cannot be written");
-    cluster.expect("backup good --check", 0, "store loaded");
+    cluster.expect("backup good --verify", 0, "store loaded");
     cluster.kill(&[1]);
 
     let good = fs::read(&path).unwrap();
@@ -103,13 +103,13 @@ fn damaged_backups_are_refused_and_change_nothing() {
         (flipped(good.len() - 1), "damaged"),
     ] {
         fs::write(cluster.folder.join("bad"), bytes).unwrap();
-        cluster.expect("backup bad --check", 5, says);
+        cluster.expect("backup bad --verify", 5, says);
         cluster.expect("restore bad --replace", 5, says);
     }
     let other = text(&root().join("examples/counter/counter.pasc"));
     let other = format!("--set process.store.program='{other}'");
     cluster.expect(
-        &format!("backup good --check {other}"),
+        &format!("backup good --verify {other}"),
         5,
         "another version",
     );

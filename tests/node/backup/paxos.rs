@@ -12,7 +12,7 @@ fn cluster(name: &str) -> Cluster {
 #[track_caller]
 fn count(cluster: &Cluster, number: u32) {
     let body = format!(r#"{{"number":{number},"command":["add","k","1"]}}"#);
-    let words = format!(r#"send g1 {{"type":"Call","body":{body}}} --wait 60s --from u{number}"#);
+    let words = format!(r#"send g1 {{"type":"Call","body":{body}}} --wait 60s --sender u{number}"#);
     cluster.expect(&words, 0, &format!("\"value\": \"{number}\""));
 }
 
@@ -43,7 +43,7 @@ fn a_member_rejoins_its_cluster_only_when_told_to() {
     );
     assert!(!cluster.folder.join("none").exists());
     cluster.expect("backup forced --wait 100ms --force", 0, "may be missing");
-    cluster.expect("backup forced --check", 0, "may be missing");
+    cluster.expect("backup forced --verify", 0, "may be missing");
     cluster.launch(&[3], "");
     cluster.await_caught_up();
     cluster.kill(&[3]);

@@ -134,7 +134,7 @@ fn status_and_backup_need_no_source() {
     std::fs::remove_file(cluster.path("probe.pasc")).unwrap();
     cluster.expect("status --ready --wait 120s", 0, "p1 is ready");
     cluster.expect("backup saved", 0, "p1 loaded");
-    cluster.expect("backup saved --check", 5, "probe.pasc");
+    cluster.expect("backup saved --verify", 5, "probe.pasc");
     file(&cluster.folder, "probe.pasc", include_str!("probe.pasc"));
-    cluster.expect("backup saved --check", 0, "intact");
+    cluster.expect("backup saved --verify", 0, "intact");
 }

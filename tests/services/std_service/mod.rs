@@ -89,7 +89,7 @@ fn a_project_with_the_same_name_in_another_folder_gets_other_ports() {
 fn simulated_nodes_agree_despite_failing_commands_and_lost_disks() {
     let project = failing_project("service_sim");
     let cluster = file(&project, "sim.toml", [SETTINGS, WORKLOAD].concat());
-    let ran = pasc(&["sim", &cluster, "--seeds", "2", "--json", "-"]);
+    let ran = pasc(&["sim", &cluster, "--seeds", "2", "--report", "-"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     let report: serde_json::Value = serde_json::from_str(&ran.out).unwrap();
     assert!(report["sent"]["Rebuild"].as_u64() > Some(0), "{report}");

@@ -7,7 +7,7 @@ use pasc_host::cluster_file::schema;
 #[derive(Args, PartialEq, Clone, Copy, Default)]
 pub struct OptimiseArgs {
     /// Compile without optimisations: the program is slower, and uses the same saved state and messages
-    #[arg(long, alias = "no-optimize")]
+    #[arg(long)]
     no_optimise: bool,
 }
 

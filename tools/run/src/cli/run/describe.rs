@@ -30,9 +30,6 @@ impl PartialEq for Request {
 
 impl Request {
     pub(super) fn new(args: &RunArgs) -> Result<Request, Failed> {
-        let mut args = args.clone();
-        args.options.recorded.schedule.skip_malformed |=
-            args.malformed.take().as_deref() == Some("skip");
         let is_program = |file: &PathBuf| {
             file.extension()
                 .is_some_and(|extension| extension == "pasc" || extension == "pascb")
@@ -44,7 +41,7 @@ impl Request {
         }
         let Some(path) = args.job_file() else {
             let job = recorded::completed(args.without_job_file()?, args.expect.as_deref())?;
-            return Ok(Request::of_job(args, job));
+            return Ok(Request::of_job(args.clone(), job));
         };
         if args.file.as_ref().is_some_and(is_program) {
             return Err(Failed::usage(

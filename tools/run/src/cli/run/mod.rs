@@ -146,9 +146,6 @@ pub struct RunArgs {
     stats: Option<StatsForm>,
     #[command(flatten)]
     options: JobArgs,
-    /// `--malformed skip` is the earlier spelling of `--skip-malformed`
-    #[arg(long, hide = true, value_parser = ["stop", "skip"])]
-    malformed: Option<String>,
     #[command(flatten)]
     inspect: InspectArgs,
     /// Flip a bit just before the program handles an input
