@@ -13,7 +13,7 @@ macro_rules! modules {
 }
 modules! {
     "ballot" "bytes" "checkpoint" "clock" "date" "decimal" "decimal_text" "list" "lww" "map" "math" "merkle" "port"
-    "quorum" "random" "ring" "service" "text" "window"
+    "quorum" "random" "ring" "text" "window"
 }
 
 /// The text of a module.
@@ -22,12 +22,18 @@ pub fn module(name: &str) -> Option<&'static str> {
     Some(found.1)
 }
 
-/// What a module needs from the program that uses it, as a hint for the errors that follow if it is missing.
-pub fn needs(name: &str) -> Option<&'static str> {
-    (name == "service").then_some(
-        "`std.service` needs `record State` with a default for each field, and \
-        `fn execute(var data: State, command: list<text>) -> Outcome`",
-    )
+/// Whether `module.name` means the module's member even if the program has a value named `module` with such a field or method.
+///
+/// It does for the members in `prevailing.txt`, because programs rely on that. Never add to that list: a new member must give
+/// way, or it would change what an existing program means.
+pub fn prevails(module: &str, name: &str) -> bool {
+    let words = include_str!("prevailing.txt")
+        .split_whitespace()
+        .skip_while(|word| word.strip_suffix(':') != Some(module));
+    words
+        .skip(1)
+        .take_while(|word| !word.ends_with(':'))
+        .any(|word| word == name)
 }
 
 /// The module that declares a record or enum.
@@ -59,11 +65,8 @@ mod tests {
         for name in names() {
             let text = module(name).unwrap_or_default();
             assert!(text.starts_with("//! "), "{name}");
-            // These compile only as a part of a program, so `tests/stdlib/mod.rs` knows where their tests are.
-            assert!(
-                text.contains("\ntest \"") || ["decimal", "service"].contains(&name),
-                "{name}"
-            );
+            // `decimal` compiles only as a part of a program, so `tests/stdlib/mod.rs` knows where its tests are.
+            assert!(text.contains("\ntest \"") || name == "decimal", "{name}");
         }
         assert_eq!(module("quorums"), None);
     }

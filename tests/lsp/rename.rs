@@ -194,7 +194,6 @@ fn a_rename_that_would_break_or_change_the_program_is_refused() {
     let mut editor = project("rename_refused");
     editor.save("limits.pasc", "const most: int = 1\n");
     let local = "fn f(‸a: int, b: int) -> int { a + b }";
-    let service = "use std.service\nrecord State {}\nfn ‸execute(var data: State, _command: list<text>) -> Outcome { Outcome.Nothing }";
     for (marked, new, reason) in [
         (local, "1a", "is not a name"),
         (local, "a b", "is not a name"),
@@ -243,7 +242,6 @@ fn a_rename_that_would_break_or_change_the_program_is_refused() {
             "g",
             "`std.quorum` of the standard library",
         ),
-        (service, "run", "`std.service` of the standard library"),
         (
             "use std.quorum\nfn f() -> bool { ‸quorum.is_majority(1, 2) }",
             "q",

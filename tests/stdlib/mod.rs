@@ -26,8 +26,6 @@ fn modules() -> Vec<(String, String)> {
 fn the_tests_of_every_module_pass() {
     for (name, _) in modules() {
         let file = match name.as_str() {
-            // It compiles only as a part of a program.
-            "service" => "tests/services/std_service/service.pasc".to_owned(),
             // It calls native functions, which only the built-in copy may.
             "decimal" => "tests/language/tests/decimals.pasc".to_owned(),
             _ => format!("stdlib/{name}.pasc"),

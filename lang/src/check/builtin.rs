@@ -147,9 +147,6 @@ impl Checker<'_> {
         if let Some(operation) = self.decimal_instruction(name) {
             return self.decimal_instruction_call(operation, name, arguments, span);
         }
-        if let Some(value) = self.service_call(name, arguments, hint, span) {
-            return value;
-        }
         for (names, native, action) in [
             (&STATE_SIZES[..], Native::StateBytes, "measure the state"),
             (&REMAINDERS[..], Native::Remaining, "measure the handler"),

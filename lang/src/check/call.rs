@@ -50,7 +50,7 @@ impl<'a> Checker<'a> {
         }
         let (index, name, arguments) = match &value.kind {
             ast::ExprKind::Call(name, arguments) => {
-                let index = self.names.callee(&self.functions.module, &name.text)?;
+                let index = self.names.function(&self.functions.module, &name.text)?;
                 (index, name, arguments)
             }
             ast::ExprKind::Method(base, name, arguments) => {

@@ -44,7 +44,6 @@ impl Checker<'_> {
 
     /// Whether every call does only what may be done at its place.
     pub(super) fn judge_calls(&mut self, functions: &[Function]) -> bool {
-        self.judge_data_changes();
         let mut good = true;
         for call in std::mem::take(&mut self.functions.calls) {
             let effects = &functions[call.callee.0].effects;

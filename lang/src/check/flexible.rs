@@ -103,7 +103,7 @@ impl<'a> Checker<'a> {
     fn passes_type_on(&self, name: &ast::Name, arguments: &[ast::Expr]) -> bool {
         let is_built_in = self
             .names
-            .callee(&self.functions.module, &name.text)
+            .function(&self.functions.module, &name.text)
             .is_none();
         let counts = (name.text.as_str(), arguments.len());
         is_built_in && matches!(counts, ("some", 1) | ("min" | "max", 2..))
@@ -116,7 +116,7 @@ impl<'a> Checker<'a> {
         let (index, arguments) = match &expr.kind {
             ExprKind::Call(name, _) if self.is_passed(&name.text) => return None,
             ExprKind::Call(name, arguments) => {
-                let index = self.names.callee(&self.functions.module, &name.text)?;
+                let index = self.names.function(&self.functions.module, &name.text)?;
                 (index, arguments)
             }
             ExprKind::Method(base, name, arguments) => {

@@ -39,8 +39,6 @@ pub(super) struct Functions {
     pub(super) instances: Vec<Instance>,
     pub(super) known: BTreeMap<(usize, Vec<TypeId>, Vec<FunctionId>), FunctionId>,
     pub(super) calls: Vec<CallSite>,
-    /// Where the program changes the data of `std.service`, and in which function.
-    pub(super) data_changes: Vec<(Option<FunctionId>, crate::source::Span)>,
     /// The bodies that were checked so far.
     pub(super) bodies: Vec<BodyFlow>,
     pub(super) watched: Findings,

@@ -58,7 +58,6 @@ mod ranges;
 mod removal;
 mod replaced;
 mod scope;
-mod service;
 mod shape;
 mod sketch;
 mod stale;

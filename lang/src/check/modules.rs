@@ -20,14 +20,11 @@ impl<'a> Checker<'a> {
         result
     }
 
-    /// Whether a name, as it is written, means a variable or timer of the module `owner`. Those of the standard
-    /// library need no prefix.
+    /// Whether a name, as it is written, means a variable or timer of the module `owner`.
     fn sees(&self, written: &str, owner: &str) -> bool {
-        let current = &self.functions.module;
         match written.split_once('.') {
             Some((prefix, _)) => self.names.module_named(prefix) == Some(owner),
-            None if owner == current => true,
-            None => self.names.module(owner).is_library && !self.names.module(current).is_library,
+            None => owner == self.functions.module,
         }
     }
 
@@ -87,9 +84,7 @@ impl<'a> Checker<'a> {
     pub(super) fn member(&self, base: &ast::Expr, name: &ast::Name) -> Option<String> {
         let (prefix, module) = self.module_before(base)?;
         let member = format!("{prefix}.{}", name.text);
-        // The variables of the standard library are also there without a prefix, so they give way to a field.
-        let gives_way = self.names.module(module).is_library && self.is_value(prefix);
-        let is_variable = self.variable_named(&member).is_some() && !gives_way;
+        let is_variable = self.variable_named(&member).is_some();
         let has_field = |ty| {
             self.types()
                 .fields(ty)
@@ -116,7 +111,7 @@ impl<'a> Checker<'a> {
             .or_else(constant)
             .is_some_and(has_it)
             && self.names.module(module).is_library
-            && !pasc_stdlib::released::hides_members(module, &name.text)
+            && !pasc_stdlib::prevails(module, &name.text)
     }
 
     /// Reports `module.name` if the module has no such value, and the prefix has no other meaning.

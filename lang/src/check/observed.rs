@@ -67,7 +67,7 @@ impl Checker<'_> {
             return None;
         };
         let is_built_in = name.text == DEBUG
-            && self.names.callee(&self.functions.module, DEBUG).is_none()
+            && self.names.function(&self.functions.module, DEBUG).is_none()
             && self.scope.passed.iter().all(|it| it.name.text != DEBUG);
         is_built_in.then_some(values)
     }

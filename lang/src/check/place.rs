@@ -160,7 +160,6 @@ impl Checker<'_> {
             }
             self.scope.effects.acts = true;
             self.scope.effects.writes.insert(StateId(index));
-            self.note_state_change(index, span);
             (Root::State(StateId(index)), ty?)
         } else if self.param_named(name).is_some() || crate::resolve::OWN_NAMES.contains(&name) {
             let message = format!("`{name}` cannot be changed");

@@ -28,8 +28,6 @@ pub struct Tree {
     pub prefix: Option<String>,
     /// Whether it is a module of the standard library.
     pub is_library: bool,
-    /// The index of the file that uses it; of several, the one nearest to the main file.
-    pub user: Option<usize>,
     /// Its place in the order of handlers.
     pub rank: usize,
 }
@@ -65,7 +63,6 @@ pub(crate) fn trees(files: &Files) -> Result<Trees, Vec<Diagnostic>> {
         program: module.program.clone(),
         prefix: module.prefix.map(str::to_string),
         is_library: module.is_library,
-        user: module.user,
         rank: module.rank,
     });
     Ok(Trees {

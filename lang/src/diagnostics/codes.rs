@@ -163,7 +163,6 @@ codes! {
     GUARD_NEVER_HOLDS = "W0005" Warning "guard is always false"
     IMPLICIT_COPY = "W0006" Warning "container copied implicitly"
     LOST_CHANGE = "W0007" Warning "change to a copy is lost"
-    UNREPLICATED_CHANGE = "W0008" Warning "replicated data changed outside a command"
     DROPPED_VALUE = "W0009" Warning "value is not used"
     CONSTANT_IN_PATTERN = "W0010" Warning "constant looks like a new variable"
     PART_MAY_BE_REPLACED = "W0011" Warning "matched value may be replaced"

@@ -99,7 +99,7 @@ impl Project<'_> {
                 "`{name}` cannot be renamed: it is built in, or it is a module, which is named after its file"
             )),
             Some(Origin::Library(module)) => Err(format!(
-                "`{name}` cannot be renamed, because `std.{module}` of the standard library declares or needs this name"
+                "`{name}` cannot be renamed, because `std.{module}` of the standard library declares this name"
             )),
             Some(Origin::Own(_)) => Ok(()),
         }

@@ -171,15 +171,10 @@ impl<'s, 'a> Scope<'s, 'a> {
         let found = &self.inspector.found;
         let mut symbols: Vec<Symbol> = found.locals.iter().rev().map(|it| self.local(it)).collect();
         symbols.extend(self.parameters().into_iter().filter(Symbol::is_callable));
-        // The variables of the standard library need no prefix.
-        let libraries = self.files.iter().filter(|file| file.part.is_library);
-        let shared = libraries
-            .flat_map(Declarations::all)
-            .filter(|it| it.kind == Kind::State);
         let is_value = |it: &Symbol| {
             !it.is_type() && it.kind != Kind::Timer && !(found.is_pure && it.kind == Kind::State)
         };
-        symbols.extend(self.own.all().into_iter().chain(shared).filter(is_value));
+        symbols.extend(self.own.all().into_iter().filter(is_value));
         symbols.extend(self.modules());
         symbols.extend(OWN_NAMES.map(|name| self.manual.built_in(name, Kind::Variable)));
         symbols.extend(

@@ -103,7 +103,6 @@ impl<'a> Names<'a> {
         let own = self.modules.iter().filter(|module| !module.is_library);
         let mut items = own.flat_map(|module| &module.program.items);
         module.is_library
-            && !module.has_handlers()
             && items.any(|item| matches!(&item.kind, ast::ItemKind::Message(own) if own.name.text == name.text))
     }
 

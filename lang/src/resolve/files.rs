@@ -15,6 +15,8 @@ use crate::syntax::{parse, parse_part};
 /// How many files a program may use.
 pub const MAX_MODULES: usize = 200;
 
+const LEAVING_STD_SERVICE: &str = "`pasc serve` has replaced it; follow the steps in \"Leaving std.service\" in the manual (docs/reference/std-service.md)";
+
 /// A file of the program.
 pub(crate) struct Part {
     /// The name before its functions; empty for the program's own file.
@@ -371,6 +373,7 @@ impl Files {
             .map(|name| format!("std.{name}"))
             .collect();
         let near = match pasc_stdlib::module(&path) {
+            _ if path == "std.service" => Some(LEAVING_STD_SERVICE.to_owned()),
             Some(_) => Some(format!("write `use std.{path}`")),
             None => {
                 did_you_mean(&path, used, known.iter().map(String::as_str)).map(|hint| hint.text)
@@ -420,8 +423,6 @@ impl Files {
                 .labels
                 .retain(|label| !self.part_at(label.span).is_library);
             if part.is_library {
-                let needs = pasc_stdlib::needs(&part.module).filter(|_| !is_clash);
-                found.hint = needs.map(str::to_string).or(found.hint.take());
                 let inside = SourceFile::new("", self.source.slice(part.span));
                 let place = inside.position(found.span.start - part.span.start);
                 let (name, line, column) = (&part.name, place.line, place.column);

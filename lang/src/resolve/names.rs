@@ -315,16 +315,6 @@ impl<'a> Names<'a> {
         self.functions.get_index_of(&qualified(module, name))
     }
 
-    /// The function that a call names without a module. A standard module with handlers cannot name the files that
-    /// use it, so it finds their functions without a prefix, starting with the main file.
-    pub(crate) fn callee(&self, module: &str, name: &str) -> Option<usize> {
-        self.function(module, name).or_else(|| {
-            let caller = Some(self.module(module)).filter(|it| it.is_library && it.has_handlers());
-            let chain = std::iter::successors(caller, |it| self.modules.get(it.user?));
-            chain.filter_map(|it| self.function(it.name, name)).last()
-        })
-    }
-
     /// The types for which an instance of a generic record stands; none for other types.
     pub(crate) fn arguments_of(&self, ty: TypeId) -> &[TypeId] {
         self.instances.get(&ty).map_or(&[], |types| types)

@@ -126,12 +126,7 @@ fn cases() -> Vec<(&'static str, String)> {
         ("W0022", "reliable mailbox \"worker\"\nmessage Job\non start { send \"wroker\", Job }\n".to_string()),
         ("W0009", on("match m.n { _ => m.n + 1 }")),
 ("W0010", "const one: int = 1\nfn f(n: option<int>) -> int { if let some(one) = n { one } else { 0 } }\n".to_string()),
-("W0011", "fn f(var xs: list<(int, int)>) { if let (var n, _) = xs[0] { n = xs.remove(1).0 } }\n".to_string()), (
-            "W0008",
-            "use std.service\nrecord State { n: int = 0 }\non start { data.n = 1 }\n\
-             fn execute(var _data: State, _command: list<text>) -> Outcome { Outcome.Nothing }\n"
-                .to_string(),
-        ),
+("W0011", "fn f(var xs: list<(int, int)>) { if let (var n, _) = xs[0] { n = xs.remove(1).0 } }\n".to_string()),
     ]
 }
 

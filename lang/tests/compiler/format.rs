@@ -59,17 +59,12 @@ fn modules(folder: &Path, text: &str) -> Vec<SourceFile> {
     found
 }
 
-const SERVICE: &str = "use std.service\nrecord State { count: int = 0 }\n\
-    fn execute(var data: State, command: list<text>) -> Outcome { Outcome.Nothing }\n";
-
 /// What a program compiles to, without where that comes from.
 fn compiled(path: &Path, text: &str) -> Option<Program> {
     let modules = modules(path.parent().unwrap(), text);
     // Standard modules can call private native functions, so they are compiled through a program that imports them.
     let user = format!("use std.{}", path.file_stem().unwrap().display());
-    let text = if path.ends_with("stdlib/service.pasc") {
-        SERVICE
-    } else if path.parent().unwrap().ends_with("../stdlib") {
+    let text = if path.parent().unwrap().ends_with("../stdlib") {
         &user
     } else {
         text

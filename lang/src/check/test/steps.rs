@@ -138,9 +138,10 @@ impl Checker<'_> {
     /// The name in a call, unless it stands for a declared function or a method.
     fn unknown_callee<'e>(&self, call: &'e ast::Expr) -> Option<&'e ast::Name> {
         let (name, function) = match &call.kind {
-            ast::ExprKind::Call(name, _) => {
-                (name, self.names.callee(&self.functions.module, &name.text))
-            }
+            ast::ExprKind::Call(name, _) => (
+                name,
+                self.names.function(&self.functions.module, &name.text),
+            ),
             ast::ExprKind::Method(base, name, _) => {
                 let (_, module) = self.module_before(base)?;
                 (name, self.names.function(module, &name.text))

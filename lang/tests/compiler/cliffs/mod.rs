@@ -48,7 +48,6 @@ files! {
     modules_for_collections_cost_what_the_reference_says: "library_collections.txt",
     modules_for_numbers_cost_what_the_reference_says: "library_numbers.txt",
     modules_for_protocols_cost_what_the_reference_says: "library_protocols.txt",
-    the_service_module_costs_what_the_reference_says: "library_service.txt",
 }
 
 struct Row<'t> {

@@ -118,17 +118,12 @@ impl<'p> Evaluator<'p> {
         (state.or_else(|| self.constant(module, name))).or_else(|| param().map(Meaning::Param))
     }
 
-    /// What a name without a prefix means. The variables of standard modules need none.
+    /// What a name without a prefix means.
     fn unqualified(&self, name: &'p str) -> Option<Meaning<'p>> {
         match self.local(name) {
             Some((_, Local::Alias(place))) => Some(Meaning::Place(place.clone())),
             Some((at, _)) => Some(Meaning::Place(Place::new(Root::Local(at)))),
-            None => self.member(self.module, name).or_else(|| {
-                let files = self.trees.files.iter().enumerate();
-                let standard = files.filter(|(_, file)| file.is_library);
-                let mut members = standard.filter_map(|(module, _)| self.member(module, name));
-                members.find(|meaning| !matches!(meaning, Meaning::Constant(_)))
-            }),
+            None => self.member(self.module, name),
         }
     }
 
@@ -150,16 +145,10 @@ impl<'p> Evaluator<'p> {
             ExprKind::Field(base, name) => {
                 let module = self.module_named(base)?;
                 let member = self.member(module, &name.text)?;
-                // A field of the program's own variable comes before a variable of a standard module, and before a constant of a new one.
+                // A field of the program's own variable comes before most constants of standard modules.
                 let file = &self.trees.files[module];
-                let is_released = || {
-                    pasc_stdlib::released::hides_members(
-                        file.prefix.as_deref().unwrap(),
-                        &name.text,
-                    )
-                };
                 let gives_way = file.is_library
-                    && !(matches!(member, Meaning::Constant(_)) && is_released())
+                    && !pasc_stdlib::prevails(file.prefix.as_deref().unwrap(), &name.text)
                     && self.meaning(base).is_some();
                 (!gives_way).then_some(member)
             }
@@ -183,12 +172,6 @@ impl<'p> Evaluator<'p> {
         if let Some((_, Local::Function(passed))) = self.local(name) {
             return Some(*passed);
         }
-        self.function_of(self.module, name).or_else(|| {
-            // A standard module with handlers can call a function of the program, such as `execute`.
-            let (files, mut handlers) = (&self.trees.files, self.declared.handlers.iter());
-            let may = files[self.module].is_library && handlers.any(|it| it.0 == self.module);
-            let users = std::iter::successors(may.then_some(self.module), |at| files[*at].user);
-            users.filter_map(|user| self.function_of(user, name)).last()
-        })
+        self.function_of(self.module, name)
     }
 }
