@@ -14,7 +14,7 @@ const PER_WORD: [(&str, u64); 3] = [
 ];
 
 /// The limits for a handler that may visit the whole state of a process.
-pub fn grown(plan: &Plan, process: usize, machine: &mut dyn Process) -> Limits {
+pub fn grown(plan: &Plan, process: usize, machine: &mut Process) -> Limits {
     let words = machine.words().len() as u64;
     let grows = |name: &str| plan.fixed_limits.iter().all(|fixed| fixed != name);
     let mut limits = plan.subjects[process].options.limits;

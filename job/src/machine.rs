@@ -1,19 +1,17 @@
-//! One process in any mode, and the exit codes of its failures. Only this file is compiled once for each mode.
+//! One process of a run, and the exit codes of its failures.
 
 use pasc_console::exit::{Code, Failed};
+use pasc_host::any_mode::AnyMode;
 use pasc_host::config::ModeName;
+use pasc_host::machine::{Machine, Restoring, Saved, verified};
 use pasc_host::timers::Timers;
-use pasc_host::trace::{Host, Origin, Outcome};
-use pasc_traces::{Record, Whose};
-use pasc_vm::error::ErrorCode;
-use pasc_vm::limits::Limits;
-use pasc_vm::mirror::{Difference, Mirror};
-use pasc_vm::process::{Batch, End, Owner};
-use pasc_vm::process::{Failure, Handled, Location, Mode, Options, StartError};
+use pasc_traces::{Record, Whose, jsonl};
+use pasc_vm::error::{Refusal, RuntimeError};
+use pasc_vm::process::{Failure, Handled, Location, Options, Owner, StartError};
 use pasc_vm::program::{HandlerId, HandlerKind};
-use pasc_vm::record::stream::{Head, Image, Tail};
+use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::RecoverError;
-use pasc_vm::{Hardened, Plain, Program, Value};
+use pasc_vm::{Program, Value, timer};
 
 /// The most messages and timers that may follow from one line of a trace or one step of a test. A timer can set
 /// itself again forever.
@@ -36,131 +34,108 @@ impl Subject {
     }
 }
 
-/// Starts a process with empty state.
-pub fn start<'p>(
-    mode: ModeName,
-    whose: Whose<'p>,
-    options: &'p Options,
-) -> Result<Box<dyn Process<'p> + 'p>, StartError> {
-    let origin = Origin { whose, options };
-    Ok(match mode {
-        ModeName::Plain => Box::new(Host::<Plain>::start(origin)?),
-        ModeName::Hardened => Box::new(Host::<Hardened>::start(origin)?),
-    })
-}
-
-/// Continues from a saved state.
-pub fn resume<'p>(
-    mode: ModeName,
-    whose: Whose<'p>,
-    options: &'p Options,
-    state: Image,
-) -> Result<Box<dyn Process<'p> + 'p>, RecoverError> {
-    let origin = Origin { whose, options };
-    Ok(match mode {
-        ModeName::Plain => Box::new(Host::<Plain>::resume(origin, state)?),
-        ModeName::Hardened => Box::new(Host::<Hardened>::resume(origin, state)?),
-    })
+/// What became of an input.
+pub enum Outcome {
+    /// These bytes were sent; orders about timers are not among them.
+    Done(Vec<Vec<u8>>),
+    /// No handler was for it.
+    Unhandled,
+    /// It was not acceptable.
+    Refused(Refusal),
+    /// Its handler failed; the state is as before.
+    Failed(Box<RuntimeError>),
 }
 
 /// The processes of a run.
-pub type Machines<'p> = [Box<dyn Process<'p> + 'p>];
+pub type Machines<'p> = [Process<'p>];
 
-/// A [`Host`] whose mode is chosen at run time.
-pub trait Process<'p> {
-    fn whose(&self) -> Whose<'p>;
-    fn timers(&mut self) -> &mut Timers;
-    fn fired(&self, record: Record) -> Record;
-    fn numbered(&mut self, record: Record) -> Record;
-    fn handle(&mut self, record: &Record) -> Result<Outcome, Failure>;
-    /// Runs a handler that changes nothing, and returns its result and its outputs.
-    fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure>;
-    /// Handles an input without committing it, and returns its outputs.
-    fn query(&mut self, record: &Record) -> Result<(Option<End>, Vec<u8>), Failure>;
-    fn state(&mut self) -> Result<Value, Failure>;
-    /// The words of the state's first copy.
-    fn words(&mut self) -> &[u64];
-    fn flip(&mut self, location: Location, bit: u32) -> bool;
-    fn enable_repair(&mut self);
-    /// A sentence for each repair since the last call.
-    fn take_repairs(&mut self) -> Vec<String>;
-    /// Like [`Process::handle`], for a caller that keeps the timers itself.
-    fn run(&mut self, record: &Record) -> Result<Handled<'_>, Failure>;
-    fn armed_timers(&mut self) -> Result<Vec<u8>, Failure>;
-    /// The ordinal of the last committed input and the number of outputs, as the state has them.
-    fn last_input_and_outputs(&mut self) -> (u64, u64);
-    /// Counts the inputs and outputs of a saved state from 1 again.
-    fn reset_counts(&mut self);
-    /// A sentence for each step that it took to take a saved state over.
-    fn take_story(&mut self) -> Vec<String>;
-    /// The words come from the first copy, and the checksum from the last.
-    fn snapshot_parts(&mut self) -> Result<(Head, &[u64], Tail), Failure>;
-    fn commits(&self) -> u64;
-    /// The limit that an `attempt` has caught in the last input.
-    fn caught_limit(&mut self) -> Option<ErrorCode>;
-    /// Compares both copies of the whole state.
-    fn scrub(&mut self) -> Result<(), Failure>;
-    /// What the last input or probe has used of the limit.
-    fn instructions_used(&mut self) -> u64;
-    fn set_limits(&mut self, limits: &Limits);
-    fn update_mirror(&mut self, mirror: &mut Mirror) -> Result<Vec<Difference>, Failure>;
+/// A process with its program and address.
+pub struct Process<'p> {
+    pub whose: Whose<'p>,
+    pub vm: Box<dyn AnyMode>,
 }
 
-impl<'p, M: Mode> Process<'p> for Host<'p, M> {
-    fn whose(&self) -> Whose<'p> {
-        self.whose
-    }
-
-    fn timers(&mut self) -> &mut Timers {
-        &mut self.timers
-    }
-
-    fn fired(&self, record: Record) -> Record {
-        Host::fired(self, record)
-    }
-
-    fn numbered(&mut self, record: Record) -> Record {
-        Host::renumbered(self, record)
-    }
-
-    fn handle(&mut self, record: &Record) -> Result<Outcome, Failure> {
-        Host::handle(self, record)
-    }
-
-    fn probe(&mut self, handler: HandlerId) -> Result<(Option<u64>, Vec<u8>), Failure> {
-        let (result, outputs) = self.process.probe(handler)?;
-        Ok((result, outputs.bytes().to_vec()))
-    }
-
-    fn query(&mut self, record: &Record) -> Result<(Option<End>, Vec<u8>), Failure> {
-        let mut batch = Batch::default();
-        Ok((
-            self.process.query(&record.input(), &mut batch)?,
-            batch.frames,
+impl<'p> Process<'p> {
+    /// Starts a process with empty state.
+    pub fn start(mode: ModeName, whose: Whose<'p>, options: &Options) -> Result<Self, StartError> {
+        Ok(Process::of(
+            whose,
+            Machine::start(mode, whose.program, options)?,
         ))
     }
 
-    fn state(&mut self) -> Result<Value, Failure> {
-        self.process.state()
+    /// Continues from a saved state, which may be of another version.
+    pub fn resume(
+        mode: ModeName,
+        whose: Whose<'p>,
+        options: &Options,
+        state: Image,
+    ) -> Result<Self, RecoverError> {
+        let program = verified(whose.program)?;
+        let restoring = Restoring::exactly(mode, program, options, Saved::Image(state))?;
+        Ok(Process::of(whose, restoring.finish()?))
     }
 
-    fn words(&mut self) -> &[u64] {
-        self.process.copies().first().copied().unwrap_or_default()
+    fn of(whose: Whose<'p>, machine: Machine) -> Self {
+        let mut vm = machine.into_inner();
+        vm.explain_limits();
+        Process { whose, vm }
     }
 
-    fn flip(&mut self, location: Location, bit: u32) -> bool {
-        self.process.flip(location, bit)
+    /// Counts the inputs and outputs of a saved state from 1 again.
+    pub fn reset_counts(&mut self) {
+        /// The words of the state that count inputs and outputs.
+        const COUNTERS: [usize; 2] = [5, 7];
+        let process = &mut self.vm;
+        for (word, count) in COUNTERS
+            .into_iter()
+            .zip([process.last_input().0, process.sent()])
+        {
+            for bit in (0..u64::BITS).filter(|bit| count >> bit & 1 == 1) {
+                (0..2).for_each(|copy| _ = process.flip(Location::State { copy, word }, bit));
+            }
+        }
     }
 
-    fn enable_repair(&mut self) {
-        self.process.enable_repair();
+    /// Handles an input. The caller keeps the timers.
+    pub fn run(&mut self, record: &Record) -> Result<Handled<'_>, Failure> {
+        self.vm.handle(&record.input())
     }
 
-    fn take_repairs(&mut self) -> Vec<String> {
-        let found = self.process.take_damage().into_iter();
+    /// Like [`Process::run`], but takes the orders about timers out of the outputs.
+    pub fn handle(&mut self, record: &Record, timers: &mut Timers) -> Result<Outcome, Failure> {
+        match self.run(record) {
+            Ok(Handled::Done { outputs, .. }) => {
+                timers.fired(&record.frame);
+                let mut sent = Vec::new();
+                for output in outputs {
+                    if Timers::is_order(output) {
+                        timers.take(output);
+                    } else {
+                        sent.push(output.to_vec());
+                    }
+                }
+                self.vm.spoil();
+                Ok(Outcome::Done(sent))
+            }
+            Ok(Handled::Unhandled(_)) => Ok(Outcome::Unhandled),
+            Ok(Handled::Refused(refusal)) => Ok(Outcome::Refused(refusal)),
+            Err(Failure::Error(error)) => Ok(Outcome::Failed(error)),
+            Err(failure) => Err(failure),
+        }
+    }
+
+    /// The words of the state's first copy.
+    pub fn words(&mut self) -> &[u64] {
+        self.vm.copies().first().copied().unwrap_or_default()
+    }
+
+    /// A sentence for each repair since the last call.
+    pub fn take_repairs(&mut self) -> Vec<String> {
+        let found = self.vm.take_damage().into_iter();
         let repairs = found.filter_map(|damage| {
             let (copy, word, bit) = (['A', 'B'][damage.copy?], damage.word, damage.bit);
-            let place = match self.process.owner(word, u64::MAX) {
+            let place = match self.vm.owner(word, u64::MAX) {
                 _ if damage.in_checksum => "a checksum".to_owned(),
                 Owner::Variable(name) => format!("variable `{name}`"),
                 _ => "the state".to_owned(),
@@ -172,60 +147,11 @@ impl<'p, M: Mode> Process<'p> for Host<'p, M> {
         repairs.collect()
     }
 
-    fn run(&mut self, record: &Record) -> Result<Handled<'_>, Failure> {
-        self.process.handle(&record.input())
-    }
-
-    fn armed_timers(&mut self) -> Result<Vec<u8>, Failure> {
-        self.process.armed_timers()
-    }
-
-    fn last_input_and_outputs(&mut self) -> (u64, u64) {
-        (self.process.last_input().0, self.process.sent())
-    }
-
-    fn reset_counts(&mut self) {
-        Host::reset_counts(self);
-    }
-
-    fn take_story(&mut self) -> Vec<String> {
-        self.process.take_story()
-    }
-
-    fn snapshot_parts(&mut self) -> Result<(Head, &[u64], Tail), Failure> {
-        self.process.snapshot_parts()
-    }
-
-    fn caught_limit(&mut self) -> Option<ErrorCode> {
-        self.process.caught_limit()
-    }
-
-    fn scrub(&mut self) -> Result<(), Failure> {
-        self.process.scrub(0..usize::MAX)
-    }
-
-    fn commits(&self) -> u64 {
-        self.process.epoch()
-    }
-
-    fn instructions_used(&mut self) -> u64 {
-        self.process.instructions_used()
-    }
-
-    fn set_limits(&mut self, limits: &Limits) {
-        self.process.set_limits(limits);
-    }
-
-    fn update_mirror(&mut self, mirror: &mut Mirror) -> Result<Vec<Difference>, Failure> {
-        mirror.update(&mut self.process)
-    }
-}
-
-impl<'p> dyn Process<'p> + 'p {
     /// The name of the first invariant that does not hold.
     pub fn violated_invariant(&mut self) -> Result<Option<&'p str>, Failure> {
-        for (index, handler) in (0..).zip(&self.whose().program.handlers) {
-            if handler.kind == HandlerKind::Invariant && self.probe(HandlerId(index))?.0 != Some(1)
+        for (index, handler) in (0..).zip(&self.whose.program.handlers) {
+            if handler.kind == HandlerKind::Invariant
+                && self.vm.probe(HandlerId(index))?.0 != Some(1)
             {
                 return Ok(Some(&handler.name));
             }
@@ -246,10 +172,10 @@ impl<'p> dyn Process<'p> + 'p {
 
     /// The variables of the state, one per line.
     pub fn state_lines(&mut self) -> Result<String, Failure> {
-        let Value::Record(values) = self.state()? else {
+        let Value::Record(values) = self.vm.state()? else {
             return Ok(String::new());
         };
-        let program = self.whose().program;
+        let program = self.whose.program;
         let fields = program.types.fields(program.state_record);
         let lines = fields.iter().zip(values).map(|(field, value)| {
             let value = pasc_traces::literal::literal(&program.types, field.ty, &value);
@@ -257,6 +183,15 @@ impl<'p> dyn Process<'p> + 'p {
         });
         Ok(lines.collect::<Vec<_>>().join("\n"))
     }
+}
+
+/// The input that starts a program before its first intact one, at the same time; nothing if the first is
+/// a start or leaves no ordinal for one.
+pub fn start_before(first: Option<&Record>) -> Option<Record> {
+    let (ordinal, time) = first.map_or((jsonl::START_ORDINAL + 1, 0), |r| (r.ordinal, r.time));
+    let is_start = first.is_some_and(|record| record.frame == timer::start_input());
+    let record = || Record::new(jsonl::START_ORDINAL, time, timer::start_input().to_vec());
+    (!is_start && ordinal > jsonl::START_ORDINAL).then(record)
 }
 
 /// A failure that ends the run.

@@ -3,11 +3,11 @@
 use crate::doubts::Tally;
 use crate::feed::{Feed, skippable};
 use crate::limits;
+use crate::machine::Outcome;
 use crate::machine::{Machines, Process, ended};
 use crate::plan::Plan;
 use crate::schedule::{Action, Schedule};
 use pasc_console::exit::Failed;
-use pasc_host::trace::Outcome;
 use pasc_traces::doubt::Doubt;
 use pasc_traces::{Problem, Record, Unusable, intake};
 use pasc_vm::limits::Limits;
@@ -76,7 +76,7 @@ impl<'a> Replay<'a> {
     }
 
     /// Gives the present input to the machine of its process.
-    pub fn run(&mut self, machine: &mut dyn Process) -> Result<Outcome, Halt> {
+    pub fn run(&mut self, machine: &mut Process) -> Result<Outcome, Halt> {
         if !self.schedule.is_report() {
             return self.handle(machine);
         }
@@ -87,13 +87,15 @@ impl<'a> Replay<'a> {
                 limits::raise(&mut self.limits, name, grown.get(name).unwrap_or(0));
             }
         }
-        machine.set_limits(&grown);
+        machine.vm.set_limits(&grown);
         let outcome = self.handle(machine);
-        machine.set_limits(&self.schedule.plan.subjects[process].options.limits);
+        machine
+            .vm
+            .set_limits(&self.schedule.plan.subjects[process].options.limits);
         outcome
     }
 
-    fn handle(&mut self, machine: &mut dyn Process) -> Result<Outcome, Halt> {
+    fn handle(&mut self, machine: &mut Process) -> Result<Outcome, Halt> {
         let handled = match machine.run(&self.schedule.input.record) {
             Ok(handled) => Ok(handled),
             Err(Failure::Error(error)) => Err(error),
@@ -123,7 +125,7 @@ impl<'a> Replay<'a> {
                 kept.push(record, &self.schedule.feed)
                     .map_err(Halt::Trace)?;
             }
-            self.run(machines[process].as_mut())?;
+            self.run(&mut machines[process])?;
         }
         Ok(kept.records)
     }

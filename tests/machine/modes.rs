@@ -4,7 +4,9 @@
 //! are compared with the same snapshots.
 
 use crate::common::{in_home, root};
-use pasc_host::trace::{Host, Origin, start_before};
+use pasc_host::config::ModeName;
+use pasc_host::timers::Timers;
+use pasc_job::machine::{self, start_before};
 use pasc_lang::SourceFile;
 use pasc_traces::{Reader, Record, Whose};
 use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Plain, Process};
@@ -50,20 +52,20 @@ fn inputs(program: &Program, name: &str) -> Vec<(u64, Vec<u8>)> {
     let whose = Whose { program, own: name };
     let trace = root().join(in_home(name, "trace.jsonl"));
     let mut trace = Reader::open(&trace, whose).expect("the trace is there");
-    let origin = Origin {
-        whose,
-        options: &options,
-    };
-    let mut host = Host::<Plain>::start(origin).expect("the example starts");
+    let mut process =
+        machine::Process::start(ModeName::Plain, whose, &options).expect("the example starts");
+    let mut timers = Timers::default();
     let mut inputs = Vec::new();
     let mut record = trace.read().expect("the trace is whole");
-    let start = start_before(record.as_ref()).filter(|_| host.starts);
+    let start = start_before(record.as_ref()).filter(|_| pasc_traces::jsonl::starts(program));
     let start = start.unwrap_or_else(|| Record::new(1, 0, timer::start_input().to_vec()));
     let mut next = Some(start);
     while let Some(input) = next {
-        host.handle(&input).expect("the process goes on");
+        process
+            .handle(&input, &mut timers)
+            .expect("the process goes on");
         inputs.push((input.time, input.frame));
-        next = record.take().map(|record| host.fired(record));
+        next = record.take().map(|record| timers.firing(record));
         record = trace.read().expect("the trace is whole");
     }
     inputs

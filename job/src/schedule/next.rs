@@ -5,11 +5,11 @@
 
 use super::{Action, Input, Schedule, clock};
 use crate::machine::MAX_CONSEQUENCES;
+use crate::machine::start_before;
 use crate::options::schedule::TimersBy;
 use pasc_console::exit::{Code, Failed};
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
-use pasc_host::trace::start_before;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{MAX_TIME, Problem, Record, Step, jsonl};
 use pasc_vm::end;

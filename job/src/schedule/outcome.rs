@@ -153,9 +153,8 @@ impl<'a> Schedule<'a> {
     /// Checks that the machine has committed exactly the inputs that this schedule thinks, and that the schedule has got all their outputs.
     pub(crate) fn check_counts(&self, machines: &mut Machines) -> Result<(), Failed> {
         let member = &self.members[self.input.process];
-        if machines[self.input.process].last_input_and_outputs()
-            != (member.committed, member.outputs)
-        {
+        let vm = &mut machines[self.input.process].vm;
+        if (vm.last_input().0, vm.sent()) != (member.committed, member.outputs) {
             return Err(Damaged("a count of inputs or outputs").into());
         }
         Ok(())

@@ -129,13 +129,13 @@ impl World<'_> {
                 if member.has_stopped {
                     continue;
                 }
-                let limits = limits::grown(schedule.plan, process, machine.as_mut());
-                machine.set_limits(&limits);
+                let limits = limits::grown(schedule.plan, process, machine);
+                machine.vm.set_limits(&limits);
                 let place = format!("{}: at the end of the run", member.whose.own);
                 for invariant in
                     invariants(member.whose.program).filter(|id| !skipped.contains(&(process, *id)))
                 {
-                    let found = check_invariant(machine.as_mut(), invariant, &limits);
+                    let found = check_invariant(machine, invariant, &limits);
                     if let Some(doubt) = found.map_err(|failure| ended(&place, &failure))? {
                         doubts.push(Doubt::new(doubt.cause, format!("{place}, {}", doubt.text)));
                     }
@@ -154,11 +154,11 @@ pub fn invariants(program: &pasc_vm::Program) -> impl Iterator<Item = HandlerId>
 
 /// The text of the doubt has no place yet.
 pub fn check_invariant(
-    machine: &mut dyn Process,
+    machine: &mut Process,
     invariant: HandlerId,
     limits: &Limits,
 ) -> Result<Option<Doubt>, Failure> {
-    let (cause, problem) = match observer::collect(|| machine.probe(invariant)).0 {
+    let (cause, problem) = match observer::collect(|| machine.vm.probe(invariant)).0 {
         Ok((Some(1), _)) => return Ok(None),
         Ok(_) => (Cause::BrokenInvariant, "does not hold".to_owned()),
         Err(Failure::Error(error)) => match limits::advice(error.code, limits) {
@@ -170,7 +170,7 @@ pub fn check_invariant(
         },
         Err(failure) => return Err(failure),
     };
-    let name = &machine.whose().program.handlers[invariant.0 as usize].name;
+    let name = &machine.whose.program.handlers[invariant.0 as usize].name;
     Ok(Some(Doubt::new(
         cause,
         format!("the invariant \"{name}\" {problem}"),

@@ -50,7 +50,7 @@ use std::time::Instant;
 
 pub struct World<'a> {
     sides: Vec<Side<'a>>,
-    machines: Vec<Box<dyn Process<'a> + 'a>>,
+    machines: Vec<Process<'a>>,
     out: prompt::Shared,
     /// One for each result.
     drafts: Vec<Option<Draft>>,
@@ -257,13 +257,13 @@ impl<'a> World<'a> {
     fn set_limits(&mut self, is_for_report: bool) -> Result<Limits, Failed> {
         self.agree_on("a limit", |schedule, machines| {
             let process = schedule.input.process;
-            let machine = machines[process].as_mut();
+            let machine = &mut machines[process];
             let limits = if is_for_report && schedule.is_report() {
                 limits::grown(schedule.plan, process, machine)
             } else {
                 schedule.plan.subjects[process].options.limits
             };
-            machine.set_limits(&limits);
+            machine.vm.set_limits(&limits);
             Ok(limits)
         })
     }
@@ -272,7 +272,7 @@ impl<'a> World<'a> {
     fn handle(&mut self, watcher: &mut dyn Watcher<'a>, limits: &Limits) -> Result<(), Failed> {
         let schedule = &self.sides[0].schedule;
         let process = schedule.input.process;
-        let handled = watcher.run(schedule, self.machines[process].as_mut());
+        let handled = watcher.run(schedule, &mut self.machines[process]);
         let taken = agreed(&mut self.sides, "an output", |side| match &handled {
             Ok(handled) => side.take(Ok(handled)),
             Err(Failure::Error(error)) => side.take(Err(error.code)),
@@ -293,7 +293,7 @@ impl<'a> World<'a> {
                 if is_unhandled {
                     self.confirm_loss(None)?;
                 }
-                match self.machines[process].caught_limit() {
+                match self.machines[process].vm.caught_limit() {
                     Some(code) => self.doubt_caught_limit(code, limits),
                     None => Ok(()),
                 }

@@ -101,7 +101,8 @@ impl World<'_> {
         }
         for machine in &mut self.machines {
             machine
-                .scrub()
+                .vm
+                .scrub(0..usize::MAX)
                 .map_err(|failure| ended("the final state", &failure))?;
         }
         for (index, result) in self.schedule().plan.results.iter().enumerate() {

@@ -35,7 +35,7 @@ impl<'a> World<'a> {
             Ok(header)
         })?;
         let draft = self.state_draft.as_mut().ok_or(DAMAGED)?;
-        let snapshot = self.machines[0].snapshot_parts();
+        let snapshot = self.machines[0].vm.snapshot_parts();
         let snapshot = snapshot.map_err(|failure| ended("the final state", &failure))?;
         for header in &mut headers {
             header.checksum = snapshot.2.checksum;

@@ -110,6 +110,7 @@ impl<'a> Side<'a> {
     pub(super) fn begin(&mut self, machines: &mut Machines) -> Result<(), Failed> {
         if self.schedule.plan.resumed_at.is_some() {
             let armed = machines[0]
+                .vm
                 .armed_timers()
                 .map_err(|failure| ended("reading the state", &failure))?;
             self.schedule.members[0].timers = Timers::new(&armed);
@@ -190,6 +191,7 @@ impl<'a> Side<'a> {
                 continue;
             }
             let state = machine
+                .vm
                 .state()
                 .map_err(|failure| ended("reading the state", &failure))?;
             if shown.as_ref() != Some(&state) {
@@ -217,7 +219,7 @@ impl<'a> Side<'a> {
         } = &self.schedule;
         for (member, machine) in members.iter().zip(&mut *machines) {
             if plan.reports.final_state {
-                let state = match machine.state() {
+                let state = match machine.vm.state() {
                     // Its trap has been reported.
                     Err(_) if member.has_stopped => continue,
                     state => state.map_err(|failure| ended(member.whose.own, &failure))?,
@@ -240,7 +242,7 @@ impl<'a> Side<'a> {
             whose: member.whose,
             inputs: member.did,
             ran: &member.ran,
-            commits: machine.commits(),
+            commits: machine.vm.epoch(),
             state_words: machine.words().len(),
         });
         all.collect()

@@ -3,7 +3,7 @@
 use super::side::Side;
 use super::{Watcher, World, prompt, results};
 use crate::feed::for_both_sides;
-use crate::machine::{Process, Subject, not_started, resume, start};
+use crate::machine::{Process, Subject, not_started};
 use crate::plan::Plan;
 use crate::resume::Start;
 use crate::state::Carried;
@@ -94,17 +94,17 @@ fn open_sides<'a>(
 pub fn start_machines<'a>(
     plan: &'a Plan,
     mut state: Option<Image>,
-) -> Result<Vec<Box<dyn Process<'a> + 'a>>, Failed> {
+) -> Result<Vec<Process<'a>>, Failed> {
     let mode = plan.mode;
     let start_empty = |subject: &'a Subject| {
-        start(mode, subject.whose(), &subject.options)
+        Process::start(mode, subject.whose(), &subject.options)
             .map_err(|error| not_started(&subject.name, &error))
     };
     let start = |subject: &'a Subject| {
         let mut machine = match state.take() {
             Some(state) if let Some(carried) = &plan.state => take_over(plan, carried, state)?,
             Some(state) => {
-                let mut machine = resume(mode, subject.whose(), &subject.options, state)
+                let mut machine = Process::resume(mode, subject.whose(), &subject.options, state)
                     .map_err(|why| Failed::file(&subject.name, why))?;
                 machine.reset_counts();
                 machine
@@ -118,7 +118,7 @@ pub fn start_machines<'a>(
             })?,
         };
         if plan.repairs {
-            machine.enable_repair();
+            machine.vm.enable_repair();
         }
         Ok(machine)
     };
@@ -126,11 +126,7 @@ pub fn start_machines<'a>(
 }
 
 /// Continues from the state of a job, which an earlier version of the program may have written.
-fn take_over<'a>(
-    plan: &'a Plan,
-    carried: &Carried,
-    state: Image,
-) -> Result<Box<dyn Process<'a> + 'a>, Failed> {
+fn take_over<'a>(plan: &'a Plan, carried: &Carried, state: Image) -> Result<Process<'a>, Failed> {
     let subject = &plan.subjects[0];
     let path = carried.places.old.display();
     let refused = |error: RecoverError| {
@@ -154,8 +150,8 @@ fn take_over<'a>(
         )
     };
     let mut machine =
-        resume(plan.mode, subject.whose(), &subject.options, state).map_err(refused)?;
-    for step in machine.take_story() {
+        Process::resume(plan.mode, subject.whose(), &subject.options, state).map_err(refused)?;
+    for step in machine.vm.take_story() {
         say(format!("note: to take over {path}, the program {step}"));
     }
     Ok(machine)

@@ -43,7 +43,7 @@ pub trait Watcher<'a> {
     fn run<'m>(
         &mut self,
         schedule: &Schedule,
-        machine: &'m mut (dyn Process<'a> + 'a),
+        machine: &'m mut Process<'a>,
     ) -> Result<Handled<'m>, Failure>;
 
     /// The handler has ended, in whatever way, and its outputs have not left yet.

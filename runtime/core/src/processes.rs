@@ -357,10 +357,7 @@ pub(crate) fn out_of_memory(address: &str) -> Halt {
 
 /// Whether only one copy of the state has got room to grow. The next input would trap.
 fn is_lopsided(machine: &mut Machine) -> bool {
-    let copies = match machine {
-        Machine::Plain(process) => process.copies(),
-        Machine::Hardened(process) => process.copies(),
-    };
+    let copies = machine.copies();
     copies.iter().any(|copy| copy.len() != copies[0].len())
 }
 

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | `config.rs`, `members.rs`, `values.rs`, `span.rs` | one cluster file means the same processes to every host |
 //! | `cluster_file/` | nodes and the simulator read, merge and check a cluster file in the same way |
-//! | `machine.rs`, `known.rs` | the one place that knows how the machine is called |
+//! | `machine.rs`, `any_mode.rs`, `known.rs` | the one place that knows how the machine is called |
 //! | `process.rs`, `timers.rs`, `outputs.rs` | no order about a timer is lost, and no damaged output leaves |
 //! | `batch.rs`, `log.rs`, `segment.rs`, `store.rs`, `disk.rs`, `memory.rs` | what was synced is recovered whole, or its damage is reported |
 //! | `mark.rs` | a host knows whether the end of its log is certain |
@@ -21,10 +21,10 @@
 //! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `code/` | so is damage to its machine code and constants |
 //! | `cores.rs` | a core that always miscalculates cannot fool both lanes, or both sides of a run |
-//! | `trace.rs` | a process that is fed from a trace |
 //!
 //! No sockets, no files, no clock: a host brings them, except for `code/` and `cores.rs`, which ask Linux. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
 
+pub mod any_mode;
 pub mod batch;
 pub mod clock;
 pub mod cluster_file;
@@ -58,7 +58,6 @@ mod segment;
 mod span;
 pub mod store;
 pub mod timers;
-pub mod trace;
 pub mod values;
 pub mod verify;
 pub mod version;

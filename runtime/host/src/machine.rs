@@ -1,24 +1,23 @@
 //! A process in its mode: the only place where hosts on sockets and disks touch the machine's interface.
 
+use crate::any_mode::AnyMode;
 use crate::config::ModeName;
 use crate::known;
 use crate::version::{self, VERSION};
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::limits::Limits;
-use pasc_vm::memory::reclaim::{Reclaim, Usage};
 use pasc_vm::process::{
-    self, Batch, Damage, Described, Failure, Hardened, Input, Location, Options, Owner, Plain,
-    Process, Receipt, StartError, Statistics,
+    self, Batch, Failure, Hardened, Input, Location, Options, Plain, Process, StartError,
 };
 use pasc_vm::program::HandlerId;
 use pasc_vm::record::bytes_variable;
-use pasc_vm::record::stream::{Head, Image, Tail, is_sparse};
+use pasc_vm::record::stream::{Image, is_sparse};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::trap::Trap;
 use pasc_vm::upgrade::discard_data;
 use pasc_vm::verify::Verified;
 use pasc_vm::{Program, Value};
-use std::ops::Range;
+use std::ops::{Deref, DerefMut};
 
 /// How an input ended.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -48,29 +47,35 @@ impl End {
     }
 }
 
-/// A process.
-pub enum Machine {
-    /// One copy of the state.
-    Plain(Box<Process<Plain>>),
-    /// Two copies, compared by basic block.
-    Hardened(Box<Process<Hardened>>),
+/// A process. It also has the methods of [`AnyMode`].
+pub struct Machine(Box<dyn AnyMode>);
+
+impl Deref for Machine {
+    type Target = dyn AnyMode;
+
+    fn deref(&self) -> &Self::Target {
+        &*self.0
+    }
 }
 
-macro_rules! each {
-    ($enum:ident, $of:expr, $one:ident => $with:expr) => {
-        match $of {
-            $enum::Plain($one) => $with,
-            $enum::Hardened($one) => $with,
-        }
-    };
+impl DerefMut for Machine {
+    fn deref_mut(&mut self) -> &mut Self::Target {
+        &mut *self.0
+    }
 }
 
-/// Evaluates an expression for the type of a mode.
+/// Evaluates an expression with `$M` as the type of a mode, and gives the process that it makes.
 macro_rules! in_mode {
-    ($mode:expr, $process:expr) => {
+    ($mode:expr, $M:ident => $process:expr) => {
         match $mode {
-            ModeName::Plain => Machine::Plain($process.into()),
-            ModeName::Hardened => Machine::Hardened($process.into()),
+            ModeName::Plain => {
+                type $M = Plain;
+                Machine(Box::new($process))
+            }
+            ModeName::Hardened => {
+                type $M = Hardened;
+                Machine(Box::new($process))
+            }
         }
     };
 }
@@ -92,17 +97,17 @@ impl Machine {
         program: Verified,
         options: &Options,
     ) -> Result<Machine, StartError> {
-        Ok(in_mode!(mode, Process::start_verified(program, options)?))
+        Ok(in_mode!(mode, M => Process::<M>::start_verified(program, options)?))
     }
 
     /// Handles an input. What it gives replaces what is there; nothing damaged is among it.
     pub fn handle(&mut self, input: Input, given: &mut Batch) -> End {
         given.clear();
-        let handled = each!(Machine, self, process => process.handle_batch([input], given));
-        self.end_of(handled.map(|()| given.ends.pop()))
+        let handled = self.0.handle_into(input, given);
+        Machine::end_of(handled.map(|()| given.ends.pop()))
     }
 
-    fn end_of(&self, end: Result<Option<process::End>, Failure>) -> End {
+    fn end_of(end: Result<Option<process::End>, Failure>) -> End {
         match end {
             Ok(Some(process::End::Handled(_))) => End::Done,
             Ok(Some(process::End::Unhandled(_))) => End::Unhandled,
@@ -116,26 +121,21 @@ impl Machine {
     /// Like [`Machine::handle`], but commits nothing. Returns `None` if the handler would change the state.
     pub fn query(&mut self, input: Input, given: &mut Batch) -> Option<End> {
         given.clear();
-        let end = each!(Machine, self, process => process.query(&input, given)).transpose()?;
-        Some(self.end_of(end.map(Some)))
-    }
-
-    pub fn digest(&mut self) -> Result<u64, Failure> {
-        each!(Machine, self, process => process.digest())
+        let end = self.0.query(&input, given).transpose()?;
+        Some(Machine::end_of(end.map(Some)))
     }
 
     /// Changes the limits. What the state already uses stays within them.
     pub fn set_limits(&mut self, limits: &Limits) {
         let state_words = limits.state_words.max(self.top());
-        each!(Machine, self, process => process.set_limits(&Limits { state_words, ..*limits }));
-    }
-
-    pub fn program(&self) -> &Program {
-        each!(Machine, self, process => process.program())
+        self.0.set_limits(&Limits {
+            state_words,
+            ..*limits
+        });
     }
 
     pub fn variable(&mut self, name: &str) -> Result<Option<Value>, Failure> {
-        let value = each!(Machine, self, process => process.variable(name))?;
+        let value = self.0.variable(name)?;
         // Both lanes have read at the place that the first one's program gives.
         let place = |side| {
             let program = self.program_of(side);
@@ -149,95 +149,25 @@ impl Machine {
         }
     }
 
-    /// The whole state as bytes; an error if its copies differ.
-    pub fn snapshot(&mut self) -> Result<Vec<u8>, Failure> {
-        each!(Machine, self, process => process.snapshot())
-    }
-
-    /// The state; an error if its copies differ.
-    pub fn state(&mut self) -> Result<Value, Failure> {
-        each!(Machine, self, process => process.state())
-    }
-
-    /// From now on it repairs damaged state; see [`Process::enable_repair`].
-    pub fn enable_repair(&mut self) {
-        each!(Machine, self, process => process.enable_repair());
-    }
-
-    /// How many pages its state has.
-    pub fn pages(&self) -> usize {
-        each!(Machine, self, process => process.pages())
-    }
-
-    /// Checks these pages of its state; see [`Process::scrub`].
-    pub fn scrub(&mut self, pages: Range<usize>) -> Result<(), Failure> {
-        each!(Machine, self, process => process.scrub(pages))
-    }
-
-    /// The damage that it has found since the last call.
-    pub fn take_damage(&mut self) -> Vec<Damage> {
-        each!(Machine, self, process => process.take_damage())
-    }
-
-    /// What a word of its state belongs to; see [`Process::owner`].
-    pub fn owner(&mut self, word: usize, steps: u64) -> Owner {
-        each!(Machine, self, process => process.owner(word, steps))
-    }
-
-    /// Whether it has begun its work, in this run or an earlier one.
-    pub fn has_started(&mut self) -> bool {
-        each!(Machine, self, process => process.has_started())
-    }
-
-    /// What it has done since it started.
-    pub fn statistics(&self) -> Statistics {
-        each!(Machine, self, process => process.statistics())
-    }
-
-    /// The number of outputs so far, those of earlier runs included.
-    pub fn sent(&mut self) -> u64 {
-        each!(Machine, self, process => process.sent())
-    }
-
-    /// The number of commits so far.
-    pub fn epoch(&self) -> u64 {
-        each!(Machine, self, process => process.epoch())
-    }
-
-    /// Ordinal and time of the last input that was committed.
-    pub fn last_input(&mut self) -> (u64, u64) {
-        each!(Machine, self, process => process.last_input())
-    }
-
-    /// The orders of all timers that are set.
-    pub fn armed_timers(&mut self) -> Result<Vec<u8>, Failure> {
-        each!(Machine, self, process => process.armed_timers())
-    }
-
     /// Whether an invariant holds. One that fails with a runtime error does not.
     pub fn holds(&mut self, invariant: HandlerId) -> Result<bool, Failure> {
-        each!(Machine, self, process => match process.probe(invariant) {
+        match self.0.probe(invariant) {
             Ok((result, _)) => Ok(result == Some(1)),
             Err(Failure::Error(_)) => Ok(false),
             Err(failure) => Err(failure),
-        })
-    }
-
-    /// The words of each copy of the state.
-    pub fn copies(&mut self) -> Vec<Vec<u64>> {
-        each!(Machine, self, process => process.copies().into_iter().map(<[u64]>::to_vec).collect())
+        }
     }
 
     /// The words of the state, unless its copies differ.
     pub fn words(&mut self) -> Option<&[u64]> {
-        let copies = each!(Machine, self, process => process.copies());
+        let copies = self.0.copies();
         let (first, others) = copies.split_first()?;
         others.iter().all(|other| other == first).then_some(*first)
     }
 
     /// A word of one copy of the state, if both exist.
     pub(crate) fn word(&mut self, copy: usize, word: usize) -> Option<u64> {
-        each!(Machine, self, process => process.copies().get(copy)?.get(word).copied())
+        self.0.copies().get(copy)?.get(word).copied()
     }
 
     /// Injects a fault: flips these bits of a word in every copy of the state.
@@ -249,78 +179,7 @@ impl Machine {
 
     /// Injects a fault: flips a bit in one copy of the state, if that copy and word exist.
     pub fn flip(&mut self, copy: usize, word: usize, bit: u32) {
-        each!(Machine, self, process => process.flip(Location::State { copy, word }, bit));
-    }
-}
-
-/// See the methods of [`Process`] with the same names.
-impl Machine {
-    pub fn usage(&self) -> Usage {
-        each!(Machine, self, process => process.usage())
-    }
-
-    pub fn shift_time(&mut self, micros: i64) -> Result<Vec<u8>, Failure> {
-        each!(Machine, self, process => process.shift_time(micros))
-    }
-
-    pub fn unsent(&self, side: usize) -> Vec<&[u8]> {
-        each!(Machine, self, process => process.unsent(side))
-    }
-
-    pub fn trap(&self) -> Option<Trap> {
-        each!(Machine, self, process => process.trap())
-    }
-
-    pub fn last_error(&self, side: usize) -> Option<&Described> {
-        each!(Machine, self, process => process.last_error(side))
-    }
-
-    pub fn is_hardened(&self) -> bool {
-        each!(Machine, self, process => process.is_hardened())
-    }
-
-    pub fn receipt(&self) -> Option<Receipt> {
-        each!(Machine, self, process => process.receipt())
-    }
-
-    pub fn digests(&mut self) -> Result<[u64; 2], Failure> {
-        each!(Machine, self, process => process.digests())
-    }
-
-    pub fn program_of(&self, side: usize) -> &Program {
-        each!(Machine, self, process => process.program_of(side))
-    }
-
-    pub fn top(&mut self) -> u64 {
-        each!(Machine, self, process => process.top())
-    }
-
-    pub fn fuel_left(&self, side: usize) -> u64 {
-        each!(Machine, self, process => process.fuel_left(side))
-    }
-
-    pub fn usage_after_query(&self) -> Usage {
-        each!(Machine, self, process => process.usage_after_query())
-    }
-
-    pub fn is_reclaim_due(&mut self, reclaim: &Reclaim) -> Result<bool, Failure> {
-        each!(Machine, self, process => process.is_reclaim_due(reclaim))
-    }
-
-    pub fn reclaim(&mut self, reclaim: [&Reclaim; 2]) -> Result<Option<Vec<u8>>, Failure> {
-        each!(Machine, self, process => process.reclaim(reclaim))
-    }
-
-    pub fn defragment(&mut self, least_words: u64) -> Result<bool, Failure> {
-        each!(Machine, self, process => process.defragment(least_words))
-    }
-
-    pub fn shrink_buffers(&mut self, most_bytes: usize) {
-        each!(Machine, self, process => process.shrink_buffers(most_bytes));
-    }
-
-    pub fn snapshot_parts(&mut self) -> Result<(Head, &[u64], Tail), Failure> {
-        each!(Machine, self, process => process.snapshot_parts())
+        self.0.flip(Location::State { copy, word }, bit);
     }
 
     pub fn start_with_room(
@@ -328,7 +187,7 @@ impl Machine {
         program: Verified,
         options: &Options,
     ) -> Result<Machine, StartError> {
-        Ok(in_mode!(mode, Process::start_with_room(program, options)?))
+        Ok(in_mode!(mode, M => Process::<M>::start_with_room(program, options)?))
     }
 
     pub fn rebuild(
@@ -338,65 +197,19 @@ impl Machine {
         old: Image,
         bounds: Limits,
     ) -> Result<Machine, RecoverError> {
-        Ok(in_mode!(
-            mode,
-            Process::rebuild(program, options, old, Some(bounds))?
-        ))
+        Ok(
+            in_mode!(mode, M => Process::<M>::rebuild(program, options, old, Some(bounds))?
+            ),
+        )
     }
 
-    pub fn prepare_switch(
-        &mut self,
-        program: Verified,
-        options: &Options,
-    ) -> Result<Option<Vec<u8>>, RecoverError> {
-        each!(Machine, self, process => process.prepare_switch(program, options))
-    }
-
-    pub fn switch(
-        &mut self,
-        program: Verified,
-        options: &Options,
-        record: Vec<u8>,
-    ) -> Result<Vec<u8>, RecoverError> {
-        each!(Machine, self, process => process.switch(program, options, record))
-    }
-
-    pub fn check_invariants(
-        &mut self,
-        invariants: &[HandlerId],
-    ) -> Result<Vec<process::Finding>, Failure> {
-        each!(Machine, self, process => process.check_invariants(invariants))
-    }
-
-    pub fn check_invariants_after(
-        &mut self,
-        program: Verified,
-        options: &Options,
-        record: &[u8],
-        limits: &Limits,
-        invariants: &[HandlerId],
-    ) -> Result<Vec<process::Finding>, RecoverError> {
-        each!(Machine, self, process => process.check_invariants_after(program, options, record, limits, invariants))
-    }
-
-    pub fn schema(&self) -> Option<pasc_vm::upgrade::Schema> {
-        each!(Machine, self, process => process.schema())
-    }
-
-    pub fn take_story(&mut self) -> Vec<String> {
-        each!(Machine, self, process => process.take_story())
-    }
-
-    pub fn descend_from(&mut self, programs: &[&Program]) {
-        each!(Machine, self, process => process.descend_from(programs));
-    }
-
-    pub fn record_version(&mut self) -> Result<Option<Vec<u8>>, Failure> {
-        each!(Machine, self, process => process.record_version())
+    /// The process alone, for a host that needs none of the methods here.
+    pub fn into_inner(self) -> Box<dyn AnyMode> {
+        self.0
     }
 
     pub fn into_image(self) -> Result<Image, Failure> {
-        each!(Machine, self, process => process.into_image())
+        self.0.into_image()
     }
 }
 
@@ -426,6 +239,15 @@ pub enum Restoring {
     Plain(Box<Recovery<Plain>>),
     /// Two copies.
     Hardened(Box<Recovery<Hardened>>),
+}
+
+macro_rules! each {
+    ($restoring:expr, $recovery:ident => $with:expr) => {
+        match $restoring {
+            Restoring::Plain($recovery) => $with,
+            Restoring::Hardened($recovery) => $with,
+        }
+    };
 }
 
 impl Restoring {
@@ -489,7 +311,8 @@ impl Restoring {
         Restoring::exactly(mode, verified(&program)?, &options, saved)
     }
 
-    fn exactly(
+    /// Goes on with this program, even if the state holds another.
+    pub fn exactly(
         mode: ModeName,
         program: Verified,
         options: &Options,
@@ -503,28 +326,23 @@ impl Restoring {
 
     /// Whether another version of the program wrote the snapshot.
     pub fn is_upgrade(&self) -> bool {
-        each!(Restoring, self, recovery => recovery.is_upgrade())
+        each!(self, recovery => recovery.is_upgrade())
     }
 
     /// Applies the next record.
     pub fn replay(&mut self, record: &[u8]) -> Result<(), RecoverError> {
-        each!(Restoring, self, recovery => recovery.replay(record))
+        each!(self, recovery => recovery.replay(record))
     }
 
     /// The process. That no record is missing at the end, the log has made sure of.
     pub fn finish(mut self) -> Result<Machine, RecoverError> {
-        each!(Restoring, &mut self, recovery => {
+        each!(&mut self, recovery => {
             // A replicated service has switched in place since its snapshot.
             if let Some(bytes) = recovery.variable_after_switch(VERSION) && let Some((active, options)) = version::active_in(Some(bytes))? {
                 recovery.replace_program(verified(&active)?, &options)?;
             }
         });
-        Ok(match self {
-            Restoring::Plain(recovery) => Machine::Plain(recovery.finish(Released::Lost)?.into()),
-            Restoring::Hardened(recovery) => {
-                Machine::Hardened(recovery.finish(Released::Lost)?.into())
-            }
-        })
+        Ok(each!(self, recovery => Machine(Box::new(recovery.finish(Released::Lost)?))))
     }
 }
 

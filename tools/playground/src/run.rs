@@ -3,12 +3,13 @@
 use crate::inputs;
 use crate::state::{Variable, variables};
 use crate::testing::debug_lines;
-use pasc_host::trace::{Host, Origin, Outcome};
+use pasc_host::config::ModeName;
+use pasc_job::machine::{Outcome, Process};
 use pasc_job::replay::{Halt, Replay};
 use pasc_traces::{Whose, jsonl};
+use pasc_vm::Program;
 use pasc_vm::extension::observer::{self, Values};
-use pasc_vm::process::{Failure, Location, Mode};
-use pasc_vm::{Hardened, Plain, Program};
+use pasc_vm::process::{Failure, Location};
 use serde::{Deserialize, Serialize};
 
 /// More output than this would make the page slow.
@@ -79,20 +80,17 @@ impl Settings {
     /// The error is a sentence.
     pub(crate) fn run(&self, program: &Program, own: &str) -> Result<Report, String> {
         let whose = Whose { program, own };
-        match self.mode {
-            Protection::Plain => self.run_in::<Plain>(whose),
-            Protection::Trap | Protection::Repair => self.run_in::<Hardened>(whose),
-        }
-    }
-
-    fn run_in<M: Mode + 'static>(&self, whose: Whose) -> Result<Report, String> {
+        let mode = match self.mode {
+            Protection::Plain => ModeName::Plain,
+            Protection::Trap | Protection::Repair => ModeName::Hardened,
+        };
         let plan = inputs::plan(whose, self.message.as_deref());
         let lines = inputs::lines(&plan, &self.trace).map_err(|problem| problem.to_string())?;
         let feed = inputs::feed(&plan, &self.trace).map_err(|problem| problem.to_string())?;
         let options = &plan.subjects[0].options;
-        let mut host = Host::<M>::start(Origin { whose, options }).map_err(|it| it.to_string())?;
+        let mut host = Process::start(mode, whose, options).map_err(|it| it.to_string())?;
         if self.mode == Protection::Repair {
-            host.process.enable_repair();
+            host.vm.enable_repair();
         }
         let mut report = Report {
             inputs: lines.len(),
@@ -125,10 +123,10 @@ impl Settings {
     }
 
     /// `input` counts the records. Timers, messages to `self` and `on end` belong to the record before them.
-    fn replay<M: Mode + 'static>(
+    fn replay(
         &self,
         replay: &mut Replay,
-        host: &mut Host<M>,
+        host: &mut Process,
         report: &mut Report,
         input: &mut usize,
     ) -> Result<(), Halt> {
@@ -152,14 +150,14 @@ impl Settings {
         Ok(())
     }
 
-    fn intervene<M: Mode>(&self, host: &mut Host<M>, report: &mut Report) -> Result<(), Failure> {
+    fn intervene(&self, host: &mut Process, report: &mut Report) -> Result<(), Failure> {
         match self.flip {
             Some(Flip { copy, word, bit }) => {
                 // A plain process has only one copy.
-                let copy = copy % host.process.copies().len();
-                host.process.flip(Location::State { copy, word }, bit);
+                let copy = copy % host.vm.copies().len();
+                host.vm.flip(Location::State { copy, word }, bit);
             }
-            None => report.state = variables(host.whose.program, &mut host.process)?,
+            None => report.state = variables(host.whose.program, &mut *host.vm)?,
         }
         Ok(())
     }
@@ -175,10 +173,10 @@ impl Report {
         self.lines.push(Line { input, kind, text });
     }
 
-    fn handle<M: Mode>(
+    fn handle(
         &mut self,
         input: usize,
-        host: &mut Host<M>,
+        host: &mut Process,
         replay: &mut Replay,
     ) -> Result<(), Halt> {
         let (outcome, observed) = observer::collect(|| replay.run(host));
@@ -205,15 +203,11 @@ impl Report {
     }
 
     /// Reports only the first violation, because the state usually stays broken.
-    fn check_invariants<M: Mode + 'static>(
-        &mut self,
-        input: usize,
-        host: &mut Host<M>,
-    ) -> Result<(), Failure> {
+    fn check_invariants(&mut self, input: usize, host: &mut Process) -> Result<(), Failure> {
         if !self.checks_invariants {
             return Ok(());
         }
-        let (violation, observed) = observer::collect(|| pasc_run::process::violation(host));
+        let (violation, observed) = observer::collect(|| host.violation());
         self.add_debug(input, observed.values);
         let text = match violation {
             Ok(None) => return Ok(()),
@@ -227,15 +221,15 @@ impl Report {
     }
 
     /// Finds damage that no handler has read, as a node does in the background.
-    fn scrub<M: Mode>(&mut self, host: &mut Host<M>) {
-        match host.process.scrub(0..usize::MAX) {
+    fn scrub(&mut self, host: &mut Process) {
+        match host.vm.scrub(0..usize::MAX) {
             Ok(()) => self.add_repairs(self.inputs + 1, host),
             Err(failure) => self.add(self.inputs + 1, Kind::Trap, failure.to_string()),
         }
     }
 
-    fn add_repairs<M: Mode>(&mut self, input: usize, host: &mut Host<M>) {
-        for damage in host.process.take_damage() {
+    fn add_repairs(&mut self, input: usize, host: &mut Process) {
+        for damage in host.vm.take_damage() {
             let Some(copy) = damage.copy else { continue };
             let place = match damage.in_checksum {
                 true => "a checksum".to_owned(),

@@ -1,7 +1,8 @@
 //! The variables of a process, with the words of memory that hold them.
 
-use pasc_vm::process::{Failure, Mode, Owner};
-use pasc_vm::{Process, Program, Value};
+use pasc_host::any_mode::AnyMode;
+use pasc_vm::process::{Failure, Owner};
+use pasc_vm::{Program, Value};
 use serde::Serialize;
 
 const MAX_WORDS_PER_VARIABLE: usize = 48;
@@ -25,9 +26,9 @@ struct Word {
 }
 
 /// Lists each variable's own words, and then those of its contents that are not zero.
-pub(crate) fn variables<M: Mode>(
+pub(crate) fn variables(
     program: &Program,
-    process: &mut Process<M>,
+    process: &mut dyn AnyMode,
 ) -> Result<Vec<Variable>, Failure> {
     let Value::Record(values) = process.state()? else {
         return Ok(Vec::new());

@@ -2,15 +2,14 @@
 
 use clap::ValueEnum;
 use pasc_console::exit::Failed;
-use pasc_host::trace::Host;
-pub(crate) use pasc_job::machine::{MAX_CONSEQUENCES, Process, resume, start};
+pub use pasc_job::machine::{MAX_CONSEQUENCES, Process, ended, not_started};
 use pasc_job::options::schedule;
 use pasc_job::plan::Plan;
 use pasc_job::replay::Replay;
 use pasc_job::world::start_machines;
 use pasc_traces::{Record, Whose};
 use pasc_vm::Program;
-use pasc_vm::process::{Failure, Mode, Options, StartError};
+use pasc_vm::process::Options;
 use std::path::Path;
 
 /// When timers fire.
@@ -79,19 +78,4 @@ impl Subject {
         let plan = Plan::of_trace(vec![self.of_plan()], trace);
         Ok(Replay::open(&plan)?.inputs(&mut start_machines(&plan, None)?)?)
     }
-}
-
-/// Describes the first invariant of a process that does not hold, with the values of the state.
-pub fn violation<'p, M: Mode + 'p>(host: &mut Host<'p, M>) -> Result<Option<String>, Failure> {
-    (host as &mut dyn Process).violation()
-}
-
-/// A failure that ends the run.
-pub fn ended(place: &str, failure: &Failure) -> Failed {
-    pasc_job::machine::ended(place, failure)
-}
-
-/// Why a process did not start, with the code that this has.
-pub fn not_started(name: &str, error: &StartError) -> Failed {
-    pasc_job::machine::not_started(name, error)
 }

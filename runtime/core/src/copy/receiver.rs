@@ -102,9 +102,7 @@ impl Receiver<'_> {
             self.announce(&mut machine, &source.closings)?;
         }
         // Without a second copy, damage gets a valid checksum. The program has checked its values, but cannot see the heap.
-        if let Machine::Plain(process) = &mut machine
-            && process.unowned_words().is_none_or(i64::is_negative)
-        {
+        if !machine.is_hardened() && machine.unowned_words().is_none_or(i64::is_negative) {
             return Err(unusable("its heap is damaged"));
         }
         Ok(Prepared { machine, digest })

@@ -45,18 +45,12 @@ pub(crate) fn name_handlers<'p>(processes: impl Iterator<Item = (&'p str, &'p Pr
 
 /// `kind` is where a frame has its fingerprint. `length` stands for the input, because a checksum would cost too much.
 pub(crate) fn enter_handler(process: usize, kind: Option<u64>, length: usize, machine: &Machine) {
-    fn extent<T>(value: &T) -> [usize; 2] {
-        [std::ptr::from_ref(value).addr(), size_of::<T>()]
-    }
     if !threads::is_main() {
         return;
     }
-    let [address, size] = match machine {
-        Machine::Plain(process) => extent(&**process),
-        Machine::Hardened(process) => extent(&**process),
-    };
-    MACHINE[0].store(address, Relaxed);
-    MACHINE[1].store(size, Relaxed);
+    let process_bytes = &**machine;
+    MACHINE[0].store(std::ptr::from_ref(process_bytes).addr(), Relaxed);
+    MACHINE[1].store(size_of_val(process_bytes), Relaxed);
     KIND.store(kind.unwrap_or(START), Relaxed);
     MARK.store(length as u64, Relaxed);
     PROCESS.store(process, Relaxed);

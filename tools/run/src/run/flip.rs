@@ -80,7 +80,7 @@ impl Flips {
         &mut self,
         input: u64,
         index: usize,
-        process: &mut dyn Process,
+        process: &mut Process,
         record: &Record,
     ) -> Result<(), Failed> {
         for flip in self.all.iter_mut().filter(|flip| flip.input == input) {
@@ -88,12 +88,11 @@ impl Flips {
             if flip.member.is_some_and(|of| of != index) {
                 return Err(Failed::usage(format!(
                     "--flip {}: input {input} goes to the process `{}`; choose an input of the process to hit",
-                    flip.text,
-                    process.whose().own
+                    flip.text, process.whose.own
                 )));
             }
             let there = match flip.place {
-                Place::Process(location) => process.flip(location, flip.bit),
+                Place::Process(location) => process.vm.flip(location, flip.bit),
                 Place::Frame(at) => at < record.frame.len(),
             };
             if !there {
@@ -102,7 +101,7 @@ impl Flips {
                     "--flip {}: no such place; the state has {words} words now, the code {}, and this \
                      input {} bytes",
                     flip.text,
-                    process.whose().program.code.len(),
+                    process.whose.program.code.len(),
                     record.frame.len()
                 )));
             }

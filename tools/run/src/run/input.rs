@@ -238,6 +238,7 @@ pub(super) fn state_lines(
     for (member, machine) in schedule.members.iter().zip(machines) {
         if !member.has_stopped {
             let values = machine
+                .vm
                 .state()
                 .map_err(|failure| ended(member.whose.own, &failure))?;
             lines += &state::snapshot_lines(member.whose, &values, names_process, format);

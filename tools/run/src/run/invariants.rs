@@ -62,7 +62,7 @@ impl Invariants {
         let (schedule, machines) = world.parts();
         let process = schedule.input.process;
         let subject = &schedule.plan.subjects[process];
-        self.budget += INSTRUCTIONS_PER_INPUT + machines[process].instructions_used();
+        self.budget += INSTRUCTIONS_PER_INPUT + machines[process].vm.instructions_used();
         let is_slow = self.costs.values().sum::<u64>() > self.budget;
         if self.when == When::Never || !self.applies_to(snapshot) || is_slow && !snapshot.is_exact()
         {
@@ -76,9 +76,10 @@ impl Invariants {
                 continue;
             }
             let (schedule, machines) = world.parts();
-            let machine = machines[process].as_mut();
+            let machine = &mut machines[process];
             let found = check_invariant(machine, invariant, &subject.options.limits);
-            *self.costs.entry((process, invariant.0)).or_default() += machine.instructions_used();
+            *self.costs.entry((process, invariant.0)).or_default() +=
+                machine.vm.instructions_used();
             let doubt = match found {
                 Ok(None) => continue,
                 Ok(Some(doubt)) => doubt,

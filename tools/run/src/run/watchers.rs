@@ -140,7 +140,7 @@ impl<'a> Watcher<'a> for Watchers<'a> {
             world.flush()?;
             world.change_input(|record| self.flips.damage_input(number, record));
             let (Schedule { input, .. }, machines) = world.parts();
-            let machine = machines[input.process].as_mut();
+            let machine = &mut machines[input.process];
             self.flips
                 .apply(number, input.process, machine, &input.record)?;
         }
@@ -166,7 +166,7 @@ impl<'a> Watcher<'a> for Watchers<'a> {
     fn run<'m>(
         &mut self,
         schedule: &Schedule,
-        machine: &'m mut (dyn Process<'a> + 'a),
+        machine: &'m mut Process<'a>,
     ) -> Result<Handled<'m>, Failure> {
         match &mut self.inspector {
             None => machine.run(&schedule.input.record),
@@ -225,7 +225,7 @@ impl<'a> Watcher<'a> for Watchers<'a> {
     fn after_input(&mut self, world: &mut World<'a>) -> Result<(), Failed> {
         if let Some(inspector) = &mut self.inspector {
             let (schedule, machines) = world.parts();
-            let text = inspector.describe(schedule, machines[schedule.input.process].as_mut())?;
+            let text = inspector.describe(schedule, &mut machines[schedule.input.process])?;
             if inspector.is_done {
                 world.stop_early();
             }

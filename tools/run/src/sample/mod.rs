@@ -24,10 +24,10 @@ use layout::Detected;
 use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_host::config::ModeName;
-use pasc_host::trace::Outcome;
 use pasc_job::feed::{Feed, skippable};
 use pasc_job::file::keys;
 use pasc_job::job::Job;
+use pasc_job::machine::Outcome;
 use pasc_job::options::files::Order;
 use pasc_job::options::printing::DurationForm;
 use pasc_job::options::{JobArgs, words};
@@ -197,7 +197,7 @@ impl Request<'_> {
         let mut copy = Replay::new(plan, Feed::open(&plan.reading, plan.processes(), open)?);
         let mut machines = start_machines(plan, None)?;
         while let Some(process) = copy.advance()? {
-            let handled = copy.run(machines[process].as_mut())?;
+            let handled = copy.run(&mut machines[process])?;
             if !matches!(handled, Outcome::Done(_)) {
                 return Err(Failed::file(
                     self.path.display(),

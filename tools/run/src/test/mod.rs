@@ -96,9 +96,10 @@ pub fn message(
     ends: [&str; 2],
 ) -> Result<Vec<u8>, String> {
     let own = &options.own_address;
-    let process = crate::process::start(ModeName::Plain, Whose { program, own }, options);
-    let made = process.map_err(|error| error.to_string())?.probe(probe);
-    runner::readdressed(&made.map_err(|error| error.to_string())?.1, ends, 1)
+    let process = crate::process::Process::start(ModeName::Plain, Whose { program, own }, options);
+    let mut process = process.map_err(|error| error.to_string())?;
+    let made = process.vm.probe(probe);
+    runner::readdressed(made.map_err(|error| error.to_string())?.1.bytes(), ends, 1)
 }
 
 /// The mode that stands for all in a report: one in which the test failed, if any, and the default mode if possible.

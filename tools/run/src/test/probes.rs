@@ -7,7 +7,7 @@ use pasc_console::exit::Code;
 use pasc_lang::testing::{Operand, ProbeId};
 use pasc_traces::Record;
 use pasc_vm::Value;
-use pasc_vm::process::{End, Failure};
+use pasc_vm::process::{Batch, End, Failure};
 use pasc_vm::program::HandlerKind;
 use pasc_vm::types::TypeId;
 
@@ -38,7 +38,8 @@ impl Runner<'_, '_> {
             program.handlers.get(handler.0 as usize).map(|it| it.kind)
         else {
             self.compare(Step::Probe(handler))?;
-            return Ok(self.process.probe(handler));
+            let probed = self.process.vm.probe(handler);
+            return Ok(probed.map(|(result, outputs)| (result, outputs.bytes().to_vec())));
         };
         let ty = program.messages[input.0 as usize].record;
         let variables = program
@@ -51,9 +52,15 @@ impl Runner<'_, '_> {
             message::encode(program, (ty, &variables), [self.own; 2], 1).map_err(|_| unusable())?;
         let record = Record::new(self.ordinal + 1, self.time, frame);
         self.compare(Step::Input(record.input()))?;
-        match self.process.query(&record).map_err(broken)? {
-            (Some(End::Handled(_)), output) => Ok(Ok((None, output))),
-            (Some(End::Failed(mut error)), _) => {
+        let mut batch = Batch::default();
+        match self
+            .process
+            .vm
+            .query(&record.input(), &mut batch)
+            .map_err(broken)?
+        {
+            Some(End::Handled(_)) => Ok(Ok((None, batch.frames))),
+            Some(End::Failed(mut error)) => {
                 (error.message, error.in_probe) = (String::new(), true);
                 Ok(Err(Failure::Error(error)))
             }

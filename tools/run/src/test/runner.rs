@@ -2,10 +2,11 @@
 
 use super::expect;
 use crate::compare::{Budgeted, Step};
-use crate::process::{self, MAX_CONSEQUENCES, Process, not_started};
+use crate::process::{MAX_CONSEQUENCES, Process, not_started};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
-use pasc_host::trace::Outcome;
+use pasc_host::timers::Timers;
+use pasc_job::machine::Outcome;
 use pasc_lang::testing::{Expected, Operand, ProbeId, Script};
 use pasc_lang::{FROM_MIGRATION, TestCase};
 use pasc_traces::{Record, Whose};
@@ -36,7 +37,8 @@ pub struct FailedTest {
 pub(super) struct Runner<'a, 'p> {
     pub(super) program: &'a Program,
     pub(super) own: &'a str,
-    pub(super) process: Box<dyn Process<'a> + 'a>,
+    pub(super) process: Process<'a>,
+    timers: Timers,
     compared: Option<&'a mut Budgeted<'p>>,
     /// Frames that no step has expected yet.
     waiting: VecDeque<Vec<u8>>,
@@ -79,12 +81,15 @@ impl<'a, 'p> Runner<'a, 'p> {
             let same = compared.initial_values();
             same.map_err(|report| fail(test.line)((Code::Found, report)))?;
         }
-        let process =
+        let mut process =
             start(mode, Whose { program, own }, options, test).map_err(fail(test.line))?;
+        let armed = process.vm.armed_timers().map_err(broken);
+        let timers = Timers::new(&armed.map_err(fail(test.line))?);
         let mut runner = Runner {
             program,
             own,
             process,
+            timers,
             compared,
             waiting: VecDeque::new(),
             ordinal: 0,
@@ -246,7 +251,7 @@ impl<'a, 'p> Runner<'a, 'p> {
         let too_far = || (Code::Found, "the time is too large".to_owned());
         let end = self.time.checked_add(micros).ok_or_else(too_far)?;
         let mut fired = 0;
-        while let Some((deadline, order)) = self.process.timers().due(end) {
+        while let Some((deadline, order)) = self.timers.due(end) {
             fired += 1;
             if fired > MAX_CONSEQUENCES {
                 let text = format!(
@@ -256,7 +261,7 @@ impl<'a, 'p> Runner<'a, 'p> {
                 return Err((Code::Found, text));
             }
             let order = order.to_vec();
-            self.process.timers().fired(&order);
+            self.timers.fired(&order);
             self.time = self.time.max(deadline);
             self.handle(&order)?;
         }
@@ -269,7 +274,11 @@ impl<'a, 'p> Runner<'a, 'p> {
         self.ordinal += 1;
         let record = Record::new(self.ordinal, self.time, bytes.to_vec());
         self.compare(Step::Input(record.input()))?;
-        match self.process.handle(&record).map_err(broken)? {
+        match self
+            .process
+            .handle(&record, &mut self.timers)
+            .map_err(broken)?
+        {
             Outcome::Done(sent) => self.waiting.extend(sent),
             Outcome::Unhandled => {}
             Outcome::Refused(refusal) => {
@@ -299,21 +308,21 @@ fn start<'p>(
     whose: Whose<'p>,
     options: &'p Options,
     test: &TestCase,
-) -> Result<Box<dyn Process<'p> + 'p>, (Code, String)> {
+) -> Result<Process<'p>, (Code, String)> {
     let old = Vec::from_iter(
         test.params
             .iter()
             .filter_map(|(name, value)| Some((name.strip_prefix(FROM_MIGRATION)?, value))),
     );
     let [(_, Value::Int(first)), values @ ..] = &old[..] else {
-        let started = process::start(mode, whose, options)
+        let started = Process::start(mode, whose, options)
             .map_err(|error| not_started("the process does not start", &error));
         return started.map_err(|failed| (failed.code, failed.text));
     };
     let state = state_before(whose.program, options, *first as u32, values)
         .map_err(|why| (Code::Found, why))?;
     let schema = Schema::from_bytes(&state.tail.types);
-    let mut resumed = process::resume(mode, whose, options, state);
+    let mut resumed = Process::resume(mode, whose, options, state);
     if let Ok(process) = &mut resumed {
         process.reset_counts();
     }

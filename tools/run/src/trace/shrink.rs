@@ -12,9 +12,9 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{count, say};
 use pasc_host::config::ModeName;
-use pasc_host::trace::Outcome;
 use pasc_job::feed::{Feed, Records};
 use pasc_job::limits;
+use pasc_job::machine::Outcome;
 use pasc_job::machine::Process;
 use pasc_job::plan::Plan;
 use pasc_job::replay::{Halt, Kept, Replay};
@@ -138,7 +138,7 @@ impl Reduction<'_> {
         let mut last_record = 0;
         loop {
             let machine = match replay.advance() {
-                Ok(Some(process)) => machines[process].as_mut(),
+                Ok(Some(process)) => &mut machines[process],
                 Ok(None) => break,
                 Err(halt) if wanted.is_none() => return Err(halt.into()),
                 Err(_) => return Ok(None),
@@ -163,15 +163,15 @@ impl Reduction<'_> {
             .iter_mut()
             .enumerate()
             .filter_map(|(process, machine)| {
-                let limits = limits::grown(self.plan, process, machine.as_mut());
-                machine.set_limits(&limits);
-                violation(machine.as_mut())
+                let limits = limits::grown(self.plan, process, machine);
+                machine.vm.set_limits(&limits);
+                violation(machine)
             });
         Ok(at_end.find(is_wanted).map(|found| (found, records.len())))
     }
 }
 
-fn violation<'p>(machine: &mut (dyn Process<'p> + 'p)) -> Option<Signature> {
+fn violation<'p>(machine: &mut Process<'p>) -> Option<Signature> {
     match machine.violated_invariant() {
         Ok(name) => Some(format!("the invariant \"{}\" is violated", name?)),
         Err(failure) => Some(signature(failure)),

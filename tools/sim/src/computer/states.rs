@@ -28,7 +28,8 @@ fn digest(machine: &mut Machine) -> Option<u64> {
 
 /// Zeros at the end are left out, because a loaded state may have fewer spare pages.
 fn checksums_of_copies(machine: &mut Machine) -> impl Iterator<Item = u64> {
-    machine.copies().into_iter().map(|mut words| {
+    machine.copies().into_iter().map(|words| {
+        let mut words = words.to_vec();
         while words.pop_if(|word| *word == 0).is_some() {}
         checksum(&words)
     })

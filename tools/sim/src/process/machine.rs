@@ -142,9 +142,14 @@ pub(crate) fn of_copies(
     overwrite(&mut fast, copies).then_some(fast)
 }
 
+/// The words of each copy of a state.
+pub(crate) fn copies_of(machine: &mut shipped::Machine) -> Vec<Vec<u64>> {
+    machine.copies().into_iter().map(<[u64]>::to_vec).collect()
+}
+
 /// Gives each copy of a state these words, unless the sizes differ.
 pub(crate) fn overwrite(machine: &mut shipped::Machine, copies: &[Vec<u64>]) -> bool {
-    let before = machine.copies();
+    let before = copies_of(machine);
     if !before.iter().map(Vec::len).eq(copies.iter().map(Vec::len)) {
         return false;
     }

@@ -182,7 +182,7 @@ impl<'c> Process<'c> {
     }
 
     fn inject(&mut self, machine: &mut Machine, input: &Input, seed: u64) -> Option<&mut Injected> {
-        let copies = machine.copies();
+        let copies = machine::copies_of(machine);
         let injected = self
             .pair_for(copies.first()?.len() as u64)?
             .inject(&copies, input, seed);
@@ -214,7 +214,7 @@ impl<'c> Process<'c> {
         random: &mut Random,
         everywhere: bool,
     ) -> Option<String> {
-        let copies = machine.copies();
+        let copies = machine::copies_of(machine);
         let (first, root) = (copies.first()?, pasc_vm::abi::ROOT as usize);
         // The variables come first, and the latest data last. In between, a service keeps its program.
         let used: Vec<usize> = (root..first.len())

@@ -36,11 +36,11 @@ pub(super) struct Explanation {
 impl Explanation {
     /// Runs an input. There is no explanation after a trap.
     pub(super) fn record<'m>(
-        machine: &'m mut (dyn Process<'_> + '_),
+        machine: &'m mut Process,
         record: &Record,
         explanation: &mut Option<Explanation>,
     ) -> Result<Handled<'m>, Failure> {
-        let before = machine.state()?;
+        let before = machine.vm.state()?;
         let (handled, observed) = observer::collect(move || {
             let machine = machine;
             machine.run(record)
@@ -65,7 +65,7 @@ impl Explanation {
     pub(super) fn text<'p>(
         &self,
         schedule: &Schedule,
-        machine: &mut (dyn Process<'p> + 'p),
+        machine: &mut Process<'p>,
     ) -> Result<String, Failed> {
         let program = schedule.whose().program;
         let mut out = format!(
@@ -93,6 +93,7 @@ impl Explanation {
         match &self.outcome {
             Outcome::Done(_, outputs) => {
                 let after = machine
+                    .vm
                     .state()
                     .map_err(|failure| ended(&schedule.place(), &failure))?;
                 let changes = state::changes(program, [&self.before, &after]);

@@ -89,12 +89,9 @@ impl<'a> Inspector<'a> {
     }
 
     /// The text that comes before all inputs.
-    pub(super) fn begin<'p>(
-        &mut self,
-        machines: &mut [Box<dyn Process<'p> + 'p>],
-    ) -> Result<String, Failed> {
+    pub(super) fn begin<'p>(&mut self, machines: &mut [Process<'p>]) -> Result<String, Failed> {
         match &mut self.watch {
-            Some((process, watch)) => watch.begin(machines[*process].as_mut()),
+            Some((process, watch)) => watch.begin(&mut machines[*process]),
             None => Ok(String::new()),
         }
     }
@@ -103,7 +100,7 @@ impl<'a> Inspector<'a> {
     pub(super) fn run<'m>(
         &mut self,
         schedule: &Schedule,
-        machine: &'m mut (dyn Process<'_> + '_),
+        machine: &'m mut Process,
         record: &Record,
     ) -> Result<Handled<'m>, Failure> {
         if let Question::Explain(selector) = self.question {
@@ -121,7 +118,7 @@ impl<'a> Inspector<'a> {
     pub(super) fn describe<'p>(
         &mut self,
         schedule: &Schedule,
-        machine: &mut (dyn Process<'p> + 'p),
+        machine: &mut Process<'p>,
     ) -> Result<String, Failed> {
         match (&mut self.watch, self.explanation.take()) {
             (_, Some(explanation)) => {

@@ -44,10 +44,7 @@ impl<'a> Watch<'a> {
         }
     }
 
-    pub(super) fn begin<'p>(
-        &mut self,
-        machine: &mut (dyn Process<'p> + 'p),
-    ) -> Result<String, Failed> {
+    pub(super) fn begin<'p>(&mut self, machine: &mut Process<'p>) -> Result<String, Failed> {
         if self.path.starts_with(TIMER) {
             return self.mirror_timer(machine).map(|()| String::new());
         }
@@ -60,11 +57,8 @@ impl<'a> Watch<'a> {
     }
 
     /// What has changed since the last call.
-    pub(super) fn changes<'p>(
-        &mut self,
-        machine: &mut (dyn Process<'p> + 'p),
-    ) -> Result<Vec<Change>, Failed> {
-        let program = machine.whose().program;
+    pub(super) fn changes<'p>(&mut self, machine: &mut Process<'p>) -> Result<Vec<Change>, Failed> {
+        let program = machine.whose.program;
         let Some((_, ty)) = self.mirror else {
             let had_value = self.ty.is_some();
             let found = self.evaluated_changes(machine)?;
@@ -90,10 +84,7 @@ impl<'a> Watch<'a> {
         Ok(found)
     }
 
-    fn evaluated_changes<'p>(
-        &mut self,
-        machine: &mut (dyn Process<'p> + 'p),
-    ) -> Result<Vec<Change>, Failed> {
+    fn evaluated_changes<'p>(&mut self, machine: &mut Process<'p>) -> Result<Vec<Change>, Failed> {
         let shown = self.evaluate(machine)?;
         let mut found = Vec::new();
         if self
@@ -122,16 +113,17 @@ impl<'a> Watch<'a> {
         Ok(found)
     }
 
-    fn evaluate<'p>(&self, machine: &mut (dyn Process<'p> + 'p)) -> Result<Shown, Failed> {
+    fn evaluate<'p>(&self, machine: &mut Process<'p>) -> Result<Shown, Failed> {
         let path = self.path;
-        let handlers = &machine.whose().program.handlers;
+        let handlers = &machine.whose.program.handlers;
         let index = handlers
             .iter()
             .rposition(|handler| handler.name == WATCH)
             .unwrap_or(handlers.len());
-        machine.set_limits(&highest(self.limits)?);
-        let (probed, mut observed) = observer::collect(|| machine.probe(HandlerId(index as u32)));
-        machine.set_limits(&self.limits);
+        machine.vm.set_limits(&highest(self.limits)?);
+        let (probed, mut observed) =
+            observer::collect(|| machine.vm.probe(HandlerId(index as u32)).map(drop));
+        machine.vm.set_limits(&self.limits);
         probed.map_err(|failure| ended(&format!("`--changes {path}`"), &failure))?;
         let no_value = || {
             Failed::usage(format!(
@@ -141,9 +133,10 @@ impl<'a> Watch<'a> {
         observed.values.shown.pop().ok_or_else(no_value)
     }
 
-    fn try_mirror<'p>(&mut self, machine: &mut (dyn Process<'p> + 'p)) -> Result<(), Failed> {
-        let program = machine.whose().program;
+    fn try_mirror<'p>(&mut self, machine: &mut Process<'p>) -> Result<(), Failed> {
+        let program = machine.whose.program;
         let state = machine
+            .vm
             .state()
             .map_err(|failure| ended("reading the state", &failure))?;
         let path = format!(".{}", self.path.trim());
@@ -152,16 +145,13 @@ impl<'a> Watch<'a> {
         self.update_mirror(machine).map(drop)
     }
 
-    fn update_mirror<'p>(
-        &mut self,
-        machine: &mut (dyn Process<'p> + 'p),
-    ) -> Result<Vec<Difference>, Failed> {
+    fn update_mirror<'p>(&mut self, machine: &mut Process<'p>) -> Result<Vec<Difference>, Failed> {
         let Some((mirror, _)) = &mut self.mirror else {
             return Ok(Vec::new());
         };
-        machine.set_limits(&highest(self.limits)?);
-        let differences = machine.update_mirror(mirror);
-        machine.set_limits(&self.limits);
+        machine.vm.set_limits(&highest(self.limits)?);
+        let differences = machine.vm.update_mirror(mirror);
+        machine.vm.set_limits(&self.limits);
         differences.map_err(|failure| ended("reading the state", &failure))
     }
 
@@ -170,9 +160,9 @@ impl<'a> Watch<'a> {
         self.path.split('(').next().unwrap_or(self.path)
     }
 
-    fn mirror_timer<'p>(&mut self, machine: &mut (dyn Process<'p> + 'p)) -> Result<(), Failed> {
+    fn mirror_timer<'p>(&mut self, machine: &mut Process<'p>) -> Result<(), Failed> {
         let name = self.timer_variable();
-        let program = machine.whose().program;
+        let program = machine.whose.program;
         let variables = program.types.fields(program.state_record);
         let index = variables.iter().position(|variable| variable.name == name);
         let index = index
