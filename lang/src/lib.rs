@@ -14,14 +14,13 @@
 //! | `format/` | formats source files without changing their tokens or comments |
 //! | `typed/` | the checked program, which the stages below build and read |
 //! | `resolve/` | loads the files of a program, and resolves the declared names and types |
-//! | `check/` | checks types and effects, and lowers the syntax tree to the checked program |
+//! | `typing/` | checks types and effects, and lowers the syntax tree to the checked program |
 //! | `optimise/` | shortens bytecode, keeping its effects and errors in order |
 //! | `aliases/` | decides from the bytecode which values are copied, moved or used where they lie |
 //! | `codegen/` | generates bytecode, again and again until `aliases/` finds nothing to change, and verifies it |
 //! | `editor/` | answers an editor's questions about unfinished code |
 
 mod aliases;
-mod check;
 mod codegen;
 mod diagnostics;
 pub mod editor;
@@ -34,8 +33,8 @@ mod source;
 mod syntax;
 pub mod testing;
 mod typed;
+mod typing;
 
-pub use check::{Tree, Trees};
 pub use codegen::{CompiledTests, Expected, Step, StepKind, TestCase};
 pub use diagnostics::{
     Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
@@ -47,6 +46,7 @@ pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
 pub use syntax::dump_tokens;
 pub use testing::FROM_MIGRATION;
 pub use typed::MAX_REGISTERS;
+pub use typing::{Tree, Trees};
 
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;
 
@@ -77,7 +77,7 @@ pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
 
 /// Checks a program, and returns the syntax trees of its files for the reference evaluator.
 pub fn trees(source: &SourceFile) -> Result<Trees, Vec<Diagnostic>> {
-    check::trees(&resolve::load(source))
+    typing::trees(&resolve::load(source))
 }
 
 /// A program for the machine, and what is of no use in its source.
@@ -208,7 +208,7 @@ fn checked_files(
     extras: Extras,
 ) -> Result<Checked, Vec<Diagnostic>> {
     let mut diagnostics = files.diagnostics.clone();
-    let (module, mut found) = check::check(&files, extras);
+    let (module, mut found) = typing::check(&files, extras);
     if diagnostics.iter().any(|it| it.code.breaks_structure()) {
         // The checker has seen only a guess at what the program is.
         found.clear();

@@ -6,11 +6,11 @@ use super::context::{Context, Tokens, expression};
 use super::declarations::Declarations;
 use super::manual::Manual;
 use super::symbol::{Kind, Symbol};
-use crate::check::{Inspector, Local, built_in_functions};
 use crate::resolve::{Files, OWN_NAMES, Part, TYPE_NAMES};
 use crate::source::resolved;
 use crate::syntax::ast::{self, ItemKind};
 use crate::syntax::{Token, lex};
+use crate::typing::{Inspector, Local, built_in_functions};
 
 /// The words of the language, as the grammar lists them.
 pub fn keywords() -> impl Iterator<Item = &'static str> {

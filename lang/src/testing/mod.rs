@@ -4,10 +4,10 @@ mod joint;
 
 use pasc_vm::{Program, Value};
 
-pub use crate::check::Extras;
 pub use crate::codegen::Script;
 use crate::syntax::{Token, lex, literals};
 pub use crate::typed::script::*;
+pub use crate::typing::Extras;
 use crate::{Compiled, Diagnostic, SourceFile, compile_twice};
 pub use joint::Joint;
 

@@ -70,7 +70,7 @@ fn mistakes_of_the_reference_have_the_codes_that_it_names() {
 /// The methods that the reference lists are those that the compiler knows.
 #[test]
 fn every_method_that_the_compiler_proposes_is_in_the_reference() {
-    let table = include_str!("../../src/check/method_table.rs");
+    let table = include_str!("../../src/typing/method_table.rs");
     let rows = table
         .lines()
         .filter_map(|line| line.strip_prefix("    (\""));

@@ -127,7 +127,7 @@ fn ordered_sets_and_maps_cost_what_the_reference_says() {
 
 #[test]
 fn every_method_of_a_collection_has_a_cost() {
-    let methods = include_str!("../../../src/check/method_table.rs");
+    let methods = include_str!("../../../src/typing/method_table.rs");
     let [lists, maps, options] =
         ["const LIST", "const SET", "const OPTION"].map(|name| methods.find(name).unwrap());
     for (title, rows) in [

@@ -186,7 +186,7 @@ fn the_generator_uses_every_construct_and_method() {
         .filter(|it| !words.contains(*it) && !unused.contains(it))
         .collect();
     let mut methods = words_after(
-        include_str!("../../../src/check/method_table.rs"),
+        include_str!("../../../src/typing/method_table.rs"),
         "    (\"",
     );
     assert!(methods.len() > 80, "{methods:?}");

@@ -1,0 +1,119 @@
+//! The state of the checker, and the helpers that all its parts use.
+
+use std::collections::BTreeMap;
+
+use pasc_vm::Value;
+use pasc_vm::types::{TypeId, TypeTable};
+
+use super::inspect::Watch;
+use super::instances::Functions;
+use super::instrumentation::Extras;
+use super::prebuilt::Prebuilt;
+use super::scope::{Region, Scope};
+use super::test::Tests;
+use super::trees::ExprTypes;
+use super::uses::Uses;
+use crate::diagnostics::{Diagnostic, Finding, codes, phrases};
+use crate::resolve::{Files, Names};
+use crate::source::{SourceFile, Span};
+use crate::syntax::ast;
+
+/// Checks one program. Each of the other files adds the methods for one part of the language.
+pub(super) struct Checker<'a> {
+    pub(super) names: Names<'a>,
+    /// The text of all files, for hints.
+    pub(super) source: &'a SourceFile,
+    pub(super) files: &'a Files,
+    pub(super) extras: Extras,
+    pub(super) tests: Tests,
+    /// The body that is being checked.
+    pub(super) scope: Scope,
+    pub(super) functions: Functions,
+    /// The size of all uses of constants so far, see [`crate::typed::constant::MAX_USED_BYTES`].
+    pub(super) used_bytes: usize,
+    pub(super) prebuilt: Prebuilt,
+    /// The module whose constant is being computed.
+    pub(super) computing: &'a str,
+    /// Whether that constant needs one of another module that has no value yet.
+    pub(super) is_waiting: bool,
+    /// Defaults by record and number of the field.
+    pub(super) defaults: BTreeMap<(TypeId, usize), DefaultValue<'a>>,
+    /// The cursor of an editor, if one asks.
+    pub(super) watch: Option<Watch>,
+    /// The types of expressions, if the reference evaluator asks for them.
+    pub(super) expr_types: Option<ExprTypes>,
+    /// The uses of the names that an editor asks about.
+    pub(super) uses: Uses,
+}
+
+/// The default of a field, which is computed when it is first needed.
+pub(super) enum DefaultValue<'a> {
+    /// Not computed yet: its expression, and the module that declares it.
+    Declared(&'a ast::Expr, String),
+    Known(Value),
+    /// It has an error that was reported, or it depends on itself.
+    Wrong,
+}
+
+impl<'a> Checker<'a> {
+    pub(super) fn new(names: Names<'a>, files: &'a Files) -> Self {
+        Checker {
+            names,
+            source: &files.source,
+            files,
+            extras: Extras::default(),
+            tests: Tests::default(),
+            scope: Scope::new(Region::Constant),
+            functions: Functions::default(),
+            used_bytes: 0,
+            prebuilt: Prebuilt::default(),
+            computing: "",
+            is_waiting: false,
+            defaults: BTreeMap::new(),
+            watch: None,
+            expr_types: None,
+            uses: Uses::default(),
+        }
+    }
+
+    pub(super) fn report(&mut self, finding: impl Into<Finding>) {
+        self.names.report(finding);
+    }
+
+    /// Reports a warning about constants that make no sense, except in a test, which may try them on purpose.
+    pub(super) fn warn_outside_tests(&mut self, warning: Diagnostic) {
+        if self.scope.region != Region::Observer && !self.is_in_library() {
+            self.report(warning);
+        }
+    }
+
+    pub(super) fn is_in_library(&self) -> bool {
+        self.names.module(&self.functions.module).is_library
+    }
+
+    pub(super) fn types(&self) -> &TypeTable {
+        &self.names.types
+    }
+
+    pub(super) fn type_name(&self, ty: TypeId) -> String {
+        self.names.types.name(ty)
+    }
+
+    /// Reports an error, and gives up on the construct that has it.
+    pub(super) fn reject<T>(&mut self, finding: impl Into<Finding>) -> Option<T> {
+        self.report(finding);
+        None
+    }
+
+    /// The error for a value of the wrong type.
+    pub(super) fn mismatch(&self, expected: TypeId, found: TypeId, span: Span) -> Diagnostic {
+        let (expected, found) = (self.type_name(expected), self.type_name(found));
+        let message = phrases::wrong_type(&expected, format_args!("`{found}`"));
+        Diagnostic::new(&codes::MISMATCH, span, message)
+    }
+}
+
+/// All of them, if there are all.
+pub(super) fn all<T>(list: Vec<Option<T>>) -> Option<Vec<T>> {
+    list.into_iter().collect()
+}

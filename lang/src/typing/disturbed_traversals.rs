@@ -1,0 +1,202 @@
+//! Warns of a change to a collection while other code goes over it.
+//!
+//! `for var` counts indices, so it skips or repeats an element that has moved. `retain`, `sort` and assignments such as
+//! `xs = xs.filter(…)` replace the collection with one that they compute from its old elements, so they lose any change in between.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use pasc_vm::types::Type;
+
+use super::alias;
+use super::bodies::BodyFlow;
+use super::checker::Checker;
+use super::exact::{ExactPath, ExactStep};
+use super::flow::{Builder, ChangeKind, Event, Graph, Path, Step, Store, Target};
+use super::replaced_parts::{Change, Summaries, changes, ends};
+use super::stale_copies::{may_meet, reaches};
+use crate::diagnostics::{Diagnostic, codes};
+use crate::source::Span;
+use crate::typed::*;
+
+/// Code that goes over a collection in a variable.
+#[derive(Debug)]
+pub(super) struct Traversal {
+    path: Path,
+    exact: ExactPath,
+    /// Where the collection is named.
+    span: Span,
+    kind: Kind,
+}
+
+#[derive(Debug)]
+enum Kind {
+    /// A `for var` loop over a list, with the variable for its index.
+    InPlace(LocalId),
+    /// The nodes that compute the collection's new value.
+    Rebuild(Range<usize>),
+}
+
+impl Checker<'_> {
+    pub(super) fn traversals(&self, body: &Builder<'_>) -> Vec<Traversal> {
+        let loops = body
+            .clauses
+            .iter()
+            .filter_map(|clause| in_place(body, clause));
+        let rebuilds = body
+            .stores
+            .iter()
+            .filter_map(|store| self.rebuild(body, store));
+        loops.chain(rebuilds).collect()
+    }
+
+    fn rebuild(&self, body: &Builder<'_>, store: &Store<'_>) -> Option<Traversal> {
+        let ty = self.types().get(store.place.ty)?;
+        let is_collection = matches!(ty, Type::List { .. }) || ty.entries().is_some();
+        is_collection.then(|| Traversal {
+            path: body.path(store.place),
+            exact: body.exact(store.place),
+            span: store.place.span,
+            kind: Kind::Rebuild(store.first_node..store.node),
+        })
+    }
+
+    pub(super) fn warn_of_disturbed_traversals(&mut self, bodies: &[BodyFlow]) {
+        let traversals = || {
+            let all = bodies
+                .iter()
+                .flat_map(|body| body.traversals.iter().map(move |it| (body, it)));
+            all.filter(|(body, traversal)| !traversal.nodes(&body.graph).is_empty())
+        };
+        let roots: BTreeSet<Root> = traversals().map(|it| it.1.path.root).collect();
+        if roots.is_empty() {
+            return;
+        }
+        let summaries = self.summaries_by(bodies, &roots, changes_and_moves);
+        for (body, traversal) in traversals() {
+            let mut events = traversal
+                .nodes(&body.graph)
+                .into_iter()
+                .map(|node| &body.graph.nodes[node].event);
+            if let Some(span) = events.find_map(|event| traversal.disturbance(event, &summaries)) {
+                self.report(traversal.warning(span, self.source.slice(traversal.span)));
+            }
+        }
+    }
+}
+
+/// The list of a `for var` loop.
+fn in_place(body: &Builder<'_>, clause: &Clause) -> Option<Traversal> {
+    let (Source::Range(_, end), Some(index)) = (&clause.source, clause.key) else {
+        return None;
+    };
+    let ExprKind::ListLen(list) = &end.kind else {
+        return None;
+    };
+    let mut aliases = body
+        .scope
+        .locals
+        .iter()
+        .filter_map(|local| local.alias.as_ref());
+    let list_alias = aliases.find_map(|name| {
+        let is_element =
+            |step: &alias::Step| matches!(step, alias::Step::Index { key, .. } if key.0 == index);
+        Some(
+            name.alias
+                .prefix(name.alias.path.iter().position(is_element)?),
+        )
+    })?;
+    let place = list_alias.place(list.span);
+    Some(Traversal {
+        path: body.path(&place),
+        exact: body.exact(&place),
+        span: list.span,
+        kind: Kind::InPlace(index),
+    })
+}
+
+/// Like [`changes`], but a swap counts as a removal, because it moves an element.
+fn changes_and_moves(event: &Event, summaries: &Summaries) -> Vec<Change> {
+    match event {
+        Event::Change(_, target) if target.is_swap => {
+            vec![(target.path.clone(), ChangeKind::Remove)]
+        }
+        _ => changes(event, summaries),
+    }
+}
+
+impl Traversal {
+    /// The nodes that run while the collection is gone over, in their order.
+    fn nodes(&self, graph: &Graph) -> Vec<usize> {
+        match &self.kind {
+            Kind::InPlace(index) => graph.before_next_turn(*index),
+            Kind::Rebuild(nodes) => {
+                let is_read = |node: &usize| matches!(&graph.nodes[*node].event, Event::Read(path) if path.root == self.path.root && path.steps == self.path.steps);
+                let after_read = nodes.clone().skip_while(|node| !is_read(node));
+                after_read
+                    .filter_map(|head| graph.loop_at(head))
+                    .flatten()
+                    .collect()
+            }
+        }
+    }
+
+    /// The code of an event, if it disturbs the traversal.
+    fn disturbance(&self, event: &Event, summaries: &Summaries) -> Option<Span> {
+        // Keys that are written differently usually name another collection.
+        let is_other = |target: &Target| {
+            let mut steps = target.exact.steps.iter().zip(&self.exact.steps);
+            target.path.root == self.path.root
+                && steps
+                    .any(|(ours, theirs)| matches!(ours, ExactStep::Key(Some(_))) && ours != theirs)
+        };
+        let span = match event {
+            Event::Change(_, target) if !is_other(target) => target.whole,
+            Event::Call(_, places, span) if !places.iter().any(|place| is_other(&place.1)) => *span,
+            _ => return None,
+        };
+        let made = changes_and_moves(event, summaries);
+        made.iter()
+            .any(|change| self.is_disturbed_by(change))
+            .then_some(span)
+    }
+
+    fn is_disturbed_by(&self, change: &Change) -> bool {
+        let Path { root, steps, .. } = &self.path;
+        let element = [&steps[..], &[Step::Key(None)]].concat();
+        let is_moved = ends(change, *root, &element);
+        match self.kind {
+            Kind::InPlace(_) => is_moved,
+            Kind::Rebuild(_) => {
+                is_moved
+                    || change.0.root == *root
+                        && may_meet(&change.0.steps, steps)
+                        && reaches(change, &self.path)
+            }
+        }
+    }
+
+    fn warning(&self, span: Span, name: &str) -> Diagnostic {
+        let (message, label, hint) = match self.kind {
+            Kind::InPlace(_) => (
+                format!(
+                    "this may move the elements of `{name}`, so the loop's next indices name the wrong ones"
+                ),
+                "the loop goes over this list",
+                format!(
+                    "make this change after the loop, for example with `{name}.retain(x => …)`, or `break` after it"
+                ),
+            ),
+            Kind::Rebuild(_) => (
+                format!(
+                    "this may change `{name}` while its new value is computed, so the change is lost"
+                ),
+                "this is then replaced with a value from the old elements",
+                "collect the changes in another variable, and make them afterwards".to_owned(),
+            ),
+        };
+        Diagnostic::new(&codes::REMOVAL_IN_LOOP, span, message)
+            .label(self.span, label)
+            .hint(hint)
+    }
+}

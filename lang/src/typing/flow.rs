@@ -1,0 +1,753 @@
+//! The flow graph of a body: what it reads, changes and calls, in the order in which that happens.
+//!
+//! The graph has every path that the code can take, and some that it cannot. `replaced_parts.rs` and `lost_changes.rs` search it
+//! backwards, so a node knows only its predecessors.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
+
+use super::alias;
+use super::evaluation_order::has_effects;
+use super::exact::ExactPath;
+use super::scope::Scope;
+use crate::source::Span;
+use crate::typed::*;
+
+/// A variable, or a part of one.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Path {
+    pub(super) root: Root,
+    pub(super) steps: Vec<Step>,
+    /// The first step whose key is that of a loop, with the loop's variable. Each turn of that loop has another key.
+    pub(super) turn: Option<(usize, LocalId)>,
+}
+
+impl Path {
+    fn whole(root: Root) -> Path {
+        Path {
+            root,
+            steps: Vec::new(),
+            turn: None,
+        }
+    }
+}
+
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Step {
+    Field(usize),
+    /// A key or index, with its bytes if it is a literal.
+    Key(Option<Vec<u8>>),
+    /// After a key: only whether it is there.
+    Presence,
+}
+
+/// How a path changes.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum ChangeKind {
+    /// It gets a new value.
+    Replace,
+    /// An operator changes it. A list keeps the elements that it has.
+    Update,
+    /// The collection gets an element, and keeps the others where they are.
+    Grow,
+    /// The path ends in a key that is removed, or in an index whose element may be removed or moved.
+    Remove,
+}
+
+/// A place that a statement or expression changes.
+#[derive(Clone, Debug)]
+pub(super) struct Target {
+    pub(super) path: Path,
+    /// The place, without a key that is removed from it.
+    pub(super) exact: ExactPath,
+    pub(super) span: Span,
+    /// The statement or expression that changes it.
+    pub(super) whole: Span,
+    /// The code uses a value that the change returns, such as the element of `pop()`.
+    pub(super) is_value: bool,
+    /// It is an element that gets the value of another one, which a variable has saved.
+    pub(super) is_swap: bool,
+}
+
+#[derive(Debug)]
+pub(super) enum Event {
+    /// Paths meet, begin or end.
+    Join,
+    /// A variable is declared. The key of a loop is declared right after the loop's head.
+    Bind(LocalId),
+    Read(Path),
+    /// A `var` name from a pattern is read or changed.
+    Use(LocalId, Span),
+    Change(ChangeKind, Target),
+    /// A call, with the places that it gets by the number of their parameter.
+    Call(FunctionId, Vec<(usize, Target)>, Span),
+}
+
+/// Where a value goes.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Sink {
+    Variable(Root),
+    Argument(FunctionId),
+    Result,
+    Message,
+}
+
+#[derive(Debug)]
+pub(super) struct Node {
+    pub(super) event: Event,
+    /// For a read, where the value, or something computed from it, may go.
+    pub(super) sinks: Vec<Sink>,
+    previous: Vec<usize>,
+}
+
+#[derive(Debug)]
+pub(super) struct Graph {
+    pub(super) nodes: Vec<Node>,
+    /// The node at which the body ends, if it does.
+    pub(super) exit: Option<usize>,
+}
+
+impl Graph {
+    /// The nodes of each loop that begins after a variable is declared.
+    pub(super) fn loops_after(&self, local: LocalId) -> Vec<RangeInclusive<usize>> {
+        let start = self.declaration(local).unwrap_or(self.nodes.len());
+        (start..self.nodes.len())
+            .filter_map(|head| self.loop_at(head))
+            .collect()
+    }
+
+    /// The nodes of the loop that has this head.
+    pub(super) fn loop_at(&self, head: usize) -> Option<RangeInclusive<usize>> {
+        let last = *self.nodes[head].previous.iter().max()?;
+        (last >= head).then_some(head..=last)
+    }
+
+    fn declaration(&self, local: LocalId) -> Option<usize> {
+        self.nodes
+            .iter()
+            .position(|node| matches!(node.event, Event::Bind(it) if it == local))
+    }
+
+    /// The last node before the loop with this key.
+    pub(super) fn before_loop(&self, key: LocalId) -> Option<usize> {
+        let head = self.declaration(key)? - 1;
+        self.nodes[head].previous.first().copied()
+    }
+
+    /// The nodes of the loop with this key after which it can have another turn.
+    pub(super) fn before_next_turn(&self, key: LocalId) -> Vec<usize> {
+        let Some(start) = self.declaration(key) else {
+            return Vec::new();
+        };
+        let mut seen = BTreeSet::from_iter(self.before_loop(key));
+        self.search(
+            start - 1,
+            &mut seen,
+            |event| !matches!(event, Event::Bind(it) if *it == key),
+        );
+        seen.into_iter().filter(|node| *node > start).collect()
+    }
+
+    /// Walks backwards from `start`, and adds the nodes before it to `seen`. It does not go beyond a node that was
+    /// seen before, or for which `passes` returns false.
+    pub(super) fn search(
+        &self,
+        start: usize,
+        seen: &mut BTreeSet<usize>,
+        mut passes: impl FnMut(&Event) -> bool,
+    ) {
+        let mut open = vec![start];
+        while let Some(node) = open.pop() {
+            for &previous in &self.nodes[node].previous {
+                if seen.insert(previous) && passes(&self.nodes[previous].event) {
+                    open.push(previous);
+                }
+            }
+        }
+    }
+}
+
+/// What a variable starts as.
+#[derive(Clone, Copy)]
+pub(super) enum Initial<'b> {
+    Value(&'b Expr),
+    /// The element of a list, or the value of a map, in a loop.
+    Element(&'b Clause),
+}
+
+/// An assignment, or an insertion into a map.
+pub(super) struct Store<'b> {
+    /// Where the code for the value begins.
+    pub(super) first_node: usize,
+    pub(super) node: usize,
+    pub(super) span: Span,
+    pub(super) place: &'b Place,
+    pub(super) value: &'b Expr,
+    pub(super) is_insert: bool,
+}
+
+/// Builds the graph of a body.
+pub(super) struct Builder<'b> {
+    nodes: Vec<Node>,
+    /// The last node, unless control does not get here.
+    current: Option<usize>,
+    /// The head of each loop around the code, and the nodes that leave it.
+    loops: Vec<(Option<usize>, Vec<usize>)>,
+    returns: Vec<usize>,
+    /// Where the value of the current expression goes.
+    sinks: Vec<Sink>,
+    pub(super) scope: &'b Scope,
+    pub(super) initial: BTreeMap<LocalId, Initial<'b>>,
+    /// The variables that stand for their values in keys; see `exact.rs`.
+    pub(super) defined: BTreeSet<LocalId>,
+    pub(super) stores: Vec<Store<'b>>,
+    /// The clauses of all loops and comprehensions.
+    pub(super) clauses: Vec<&'b Clause>,
+    /// The variables of loops that have another value in each turn.
+    loop_keys: BTreeSet<LocalId>,
+}
+
+impl<'b> Builder<'b> {
+    /// Goes through a body that was checked in `scope`.
+    pub(super) fn new(body: &'b Block, scope: &'b Scope) -> Self {
+        let entry = Node {
+            event: Event::Join,
+            sinks: Vec::new(),
+            previous: Vec::new(),
+        };
+        let mut builder = Builder {
+            nodes: vec![entry],
+            current: Some(0),
+            loops: Vec::new(),
+            returns: Vec::new(),
+            sinks: vec![Sink::Result],
+            scope,
+            initial: BTreeMap::new(),
+            defined: BTreeSet::new(),
+            stores: Vec::new(),
+            clauses: Vec::new(),
+            loop_keys: BTreeSet::new(),
+        };
+        builder.block(body);
+        builder
+    }
+
+    pub(super) fn finish(mut self) -> Graph {
+        let returns = std::mem::take(&mut self.returns);
+        self.join(returns);
+        Graph {
+            nodes: self.nodes,
+            exit: self.current,
+        }
+    }
+
+    /// The step for a key.
+    pub(super) fn key(&self, key: &Expr) -> Step {
+        Step::Key(match &key.kind {
+            ExprKind::Int(number) => Some(number.to_le_bytes().into()),
+            ExprKind::Blob(bytes) => Some(bytes.clone()),
+            ExprKind::Local(local)
+                if !self.scope.locals[local.0].changeable
+                    && let Some(Initial::Value(value)) = self.initial.get(local)
+                    && !matches!(value.kind, ExprKind::Local(_)) =>
+            {
+                return self.key(value);
+            }
+            _ => None,
+        })
+    }
+
+    fn add(&mut self, event: Event) {
+        if let Some(current) = self.current {
+            let previous = vec![current];
+            self.current = Some(self.nodes.len());
+            let sinks = match event {
+                Event::Read(_) => self.sinks.clone(),
+                _ => Vec::new(),
+            };
+            self.nodes.push(Node {
+                event,
+                sinks,
+                previous,
+            });
+        }
+    }
+
+    /// Continues where the current path meets those that end in `others`.
+    fn join(&mut self, others: impl IntoIterator<Item = usize>) {
+        let previous: Vec<usize> = others.into_iter().chain(self.current).collect();
+        self.current = (!previous.is_empty()).then_some(self.nodes.len());
+        let event = Event::Join;
+        self.nodes.push(Node {
+            event,
+            sinks: Vec::new(),
+            previous,
+        });
+    }
+
+    fn with_sinks(&mut self, sinks: Vec<Sink>, run: impl FnOnce(&mut Self)) {
+        let outer = std::mem::replace(&mut self.sinks, sinks);
+        run(self);
+        self.sinks = outer;
+    }
+
+    fn bind(&mut self, local: LocalId, value: &'b Expr) {
+        self.with_sinks(vec![Sink::Variable(Root::Local(local))], |it| {
+            it.expr(value)
+        });
+        if self.is_definition(local, value) {
+            self.defined.insert(local);
+        }
+        self.initial.insert(local, Initial::Value(value));
+        self.add(Event::Bind(local));
+    }
+
+    fn block(&mut self, block: &'b Block) {
+        block.statements.iter().for_each(|it| self.statement(it));
+        block.value.iter().for_each(|value| self.expr(value));
+    }
+
+    fn statement(&mut self, statement: &'b Statement) {
+        use StatementKind::*;
+        let sinks = match &statement.kind {
+            Assign { place, .. }
+            | Put { place, .. }
+            | Update { place, .. }
+            | Change { place, .. } => vec![Sink::Variable(place.root)],
+            For { clause, .. } => {
+                let locals = clause.key.into_iter().chain(clause.value);
+                locals.map(|it| Sink::Variable(Root::Local(it))).collect()
+            }
+            Return(_) => vec![Sink::Result],
+            Send { .. } | Broadcast { .. } => vec![Sink::Message],
+            _ => Vec::new(),
+        };
+        self.with_sinks(sinks, |it| it.execute(statement));
+    }
+
+    fn execute(&mut self, statement: &'b Statement) {
+        let span = statement.span;
+        match &statement.kind {
+            StatementKind::Let { local, value } => self.bind(*local, value),
+            StatementKind::Assign { place, value } => self.assign(place, value, span),
+            StatementKind::Put { place, value } => self.put(place, value, span),
+            StatementKind::Update { place, value, .. } => {
+                self.expr(value);
+                self.change(ChangeKind::Update, place, None, span, false);
+            }
+            StatementKind::Change { place, change } => self.change_list(place, change, span),
+            StatementKind::Expr(value) => self.evaluate(value, false),
+            StatementKind::Call(function, arguments) => {
+                self.call(*function, arguments, span, false);
+            }
+            StatementKind::If { arms, otherwise } => self.arms(arms, otherwise.as_ref()),
+            StatementKind::Block(block) => self.block(block),
+            StatementKind::For { clause, body } => self.for_loop(clause, body),
+            StatementKind::While { condition, body } => self.while_loop(condition, body),
+            StatementKind::Break => {
+                if let Some((_, exits)) = self.loops.last_mut() {
+                    exits.extend(self.current.take());
+                }
+            }
+            StatementKind::Continue => self.repeat(self.loops.last().and_then(|it| it.0)),
+            StatementKind::Attempt(attempt) => {
+                // A failure undoes everything, so `else` continues from the start of the attempt.
+                let start = self.current;
+                self.block(&attempt.body);
+                let kept = std::mem::replace(&mut self.current, start);
+                self.block(&attempt.otherwise);
+                self.join(kept);
+            }
+            StatementKind::Undo => self.current = None,
+            StatementKind::Return(value) => {
+                value.iter().for_each(|value| self.expr(value));
+                self.returns.extend(self.current.take());
+            }
+            StatementKind::Send { to, message } | StatementKind::Broadcast { to, message } => {
+                self.expr(to);
+                message.before.iter().for_each(|it| self.statement(it));
+                message.fields.iter().flatten().for_each(|it| self.expr(it));
+            }
+            StatementKind::SetTimer { key, delay, .. } => {
+                key.iter().chain([delay]).for_each(|it| self.expr(it));
+            }
+            StatementKind::CancelTimer { key, .. } => key.iter().for_each(|it| self.expr(it)),
+        }
+    }
+
+    fn assign(&mut self, place: &'b Place, value: &'b Expr, span: Span) {
+        // `x = x + y` reads `x` no more than `x += y` does.
+        if let ExprKind::Arithmetic(_, left, right) = &value.kind
+            && !has_effects(value, |_| false)
+            && self.path_of(left) == Some(self.path(place))
+            && !matches!(place.path.last(), Some(PathStep::Index { .. }))
+        {
+            self.locate(left);
+            self.expr(right);
+            return self.change(ChangeKind::Update, place, None, span, false);
+        }
+        let first_node = self.nodes.len();
+        self.expr(value);
+        self.keys(&place.path);
+        self.store(place, value, span, first_node, false);
+    }
+
+    fn put(&mut self, place: &'b Place, value: &'b Expr, span: Span) {
+        let (before, last) = place.path.split_at(place.path.len() - 1);
+        self.keys(last);
+        let first_node = self.nodes.len();
+        self.expr(value);
+        self.keys(before);
+        if let [PathStep::Index { container, .. }] = last
+            && self.scope.added_keys.contains(&span)
+        {
+            let map = Place {
+                path: before.to_vec(),
+                ty: *container,
+                ..*place
+            };
+            let target = self.target(&map, span, false);
+            return self.add(Event::Change(ChangeKind::Grow, target));
+        }
+        self.store(place, value, span, first_node, true);
+    }
+
+    /// Replaces a place whose keys were evaluated.
+    fn store(
+        &mut self,
+        place: &'b Place,
+        value: &'b Expr,
+        span: Span,
+        first_node: usize,
+        is_insert: bool,
+    ) {
+        let mut target = self.target(place, span, false);
+        target.is_swap = self.is_saved_sibling(value, &target.exact);
+        self.add(Event::Change(ChangeKind::Replace, target));
+        self.stores.extend(self.current.map(|node| Store {
+            first_node,
+            node,
+            span,
+            place,
+            value,
+            is_insert,
+        }));
+    }
+
+    fn change_list(&mut self, place: &'b Place, change: &'b ListChange, span: Span) {
+        let (kind, key) = match change {
+            ListChange::Push(item) => {
+                self.expr(item);
+                (ChangeKind::Grow, None)
+            }
+            ListChange::Insert(index, item) => {
+                self.expr(index);
+                self.expr(item);
+                (ChangeKind::Remove, Some(Step::Key(None)))
+            }
+            ListChange::Truncate(length) => {
+                self.expr(length);
+                (ChangeKind::Remove, Some(Step::Key(None)))
+            }
+        };
+        self.change(kind, place, key, span, false);
+    }
+
+    /// Changes a place, or what it has under `key`.
+    fn change(
+        &mut self,
+        kind: ChangeKind,
+        place: &'b Place,
+        key: Option<Step>,
+        whole: Span,
+        is_value: bool,
+    ) {
+        self.keys(&place.path);
+        let mut target = self.target(place, whole, is_value);
+        if is_value {
+            self.add(Event::Read(target.path.clone()));
+        }
+        target.path.steps.extend(key);
+        self.add(Event::Change(kind, target));
+    }
+
+    fn keys(&mut self, path: &'b [PathStep]) {
+        for step in path {
+            if let PathStep::Index { key, .. } = step {
+                self.expr(key);
+            }
+        }
+    }
+
+    /// Uses a place whose keys were evaluated.
+    fn target(&mut self, place: &Place, whole: Span, is_value: bool) -> Target {
+        self.use_alias(place.span);
+        Target {
+            path: self.path(place),
+            exact: self.exact(place),
+            span: place.span,
+            whole,
+            is_value,
+            is_swap: false,
+        }
+    }
+
+    fn use_alias(&mut self, span: Span) {
+        if let Some(&alias) = self.scope.alias_uses.get(&span) {
+            self.add(Event::Use(alias, span));
+        }
+    }
+
+    pub(super) fn path(&self, place: &Place) -> Path {
+        let mut path = Path::whole(place.root);
+        for step in &place.path {
+            match step {
+                PathStep::Field { index, .. } => path.steps.push(Step::Field(*index)),
+                PathStep::Index { key, .. } => self.add_key(&mut path, key),
+            }
+        }
+        path
+    }
+
+    /// The variable, or the part of one, that an expression is.
+    pub(super) fn path_of(&self, expr: &Expr) -> Option<Path> {
+        let mut path;
+        match &expr.kind {
+            ExprKind::Local(local) => path = Path::whole(Root::Local(*local)),
+            ExprKind::State(state) => path = Path::whole(Root::State(*state)),
+            ExprKind::Field(base, index) => {
+                path = self.path_of(base)?;
+                path.steps.push(Step::Field(*index));
+            }
+            ExprKind::Index(base, key) => {
+                path = self.path_of(base)?;
+                self.add_key(&mut path, key);
+            }
+            _ => return None,
+        }
+        Some(path)
+    }
+
+    fn add_key(&self, path: &mut Path, key: &Expr) {
+        if let ExprKind::Local(local) = key.kind
+            && self.loop_keys.contains(&local)
+        {
+            path.turn.get_or_insert((path.steps.len(), local));
+        }
+        path.steps.push(self.key(key));
+    }
+
+    /// Evaluates the keys of a part, or all of any other expression. The keys come before the variable is used.
+    fn locate(&mut self, expr: &'b Expr) {
+        let (mut root, mut keys) = (expr, Vec::new());
+        loop {
+            root = match &root.kind {
+                ExprKind::Field(base, _) => base,
+                ExprKind::Index(base, key) => {
+                    keys.push(key);
+                    base
+                }
+                _ => break,
+            };
+        }
+        let is_variable = matches!(root.kind, ExprKind::Local(_) | ExprKind::State(_));
+        if !is_variable {
+            self.expr(root);
+        }
+        keys.into_iter().rev().for_each(|key| self.expr(key));
+        if is_variable {
+            self.use_alias(root.span);
+        }
+    }
+
+    /// Reads an expression, or only what lies `inside` it.
+    fn read(&mut self, expr: &'b Expr, inside: &[Step]) {
+        self.locate(expr);
+        if let Some(mut path) = self.path_of(expr) {
+            path.steps.extend_from_slice(inside);
+            self.add(Event::Read(path));
+        }
+    }
+
+    fn expr(&mut self, expr: &'b Expr) {
+        self.evaluate(expr, true);
+    }
+
+    /// `is_value` is false if the value of the expression is dropped.
+    fn evaluate(&mut self, expr: &'b Expr, is_value: bool) {
+        use ExprKind::*;
+        const KEYS: &[Step] = &[Step::Key(None), Step::Presence];
+        let span = expr.span;
+        match &expr.kind {
+            Int(_) | Float(_) | Bool(_) | Blob(_) | Empty => {}
+            Param(_) | Prebuilt(..) | SelfAddress | Sender | Now => {}
+            Local(_) | State(_) | Field(..) | Index(..) => self.read(expr, &[]),
+            MapLen(collection) | ListLen(collection) => self.read(collection, KEYS),
+            Contains(key, collection) => {
+                self.expr(key);
+                self.read(collection, KEYS);
+            }
+            Random(a) | ToText(a) | Negate(a) | Not(a) | BytesLen(a) | Sorted(a) | Encode(a) => {
+                self.expr(a);
+            }
+            Pack(_, a) => self.expr(a),
+            Arithmetic(_, a, b) | Compare(_, a, b) | Query(_, a, b) | Unpack(_, a, b) => {
+                [a, b].into_iter().for_each(|it| self.expr(it));
+            }
+            ListContains(a, b) | Get(a, b) => [a, b].into_iter().for_each(|it| self.expr(it)),
+            GetOr(a, b, c) | ListSlice(a, b, c) => {
+                [a, b, c].into_iter().for_each(|it| self.expr(it));
+            }
+            Record(items) | List(items) | Set(items) | Native(_, items) => {
+                items.iter().for_each(|it| self.expr(it));
+            }
+            Map(entries) => {
+                let parts = entries.iter().flat_map(|(key, value)| [key, value]);
+                parts.for_each(|it| self.expr(it));
+            }
+            And(left, right) | Or(left, right) => {
+                self.expr(left);
+                let skipped = self.current;
+                self.expr(right);
+                self.join(skipped);
+            }
+            Remove(place, key) => {
+                self.expr(key);
+                let key = Some(self.key(key));
+                self.change(ChangeKind::Remove, place, key, span, is_value);
+            }
+            Take(place, index) => {
+                self.expr(index);
+                let key = Some(Step::Key(None));
+                self.change(ChangeKind::Remove, place, key, span, is_value);
+            }
+            Insert(place, item) => {
+                self.with_sinks(vec![Sink::Variable(place.root)], |it| it.expr(item));
+                self.change(ChangeKind::Grow, place, None, span, is_value);
+            }
+            MapComprehension { key, value, clause } => self.each(clause, &[key, value]),
+            ListComprehension { item, clause }
+            | SetComprehension { item, clause }
+            | Sum { body: item, clause }
+            | Quantifier {
+                body: item, clause, ..
+            } => self.each(clause, &[item]),
+            If { arms, otherwise } => self.arms(arms, Some(otherwise)),
+            Call(function, arguments) => self.call(*function, arguments, span, is_value),
+            Block(block) => self.block(block),
+        }
+    }
+
+    fn call(&mut self, function: FunctionId, given: &'b [Argument], span: Span, is_value: bool) {
+        let outer = self.sinks.len();
+        self.sinks.push(Sink::Argument(function));
+        let changed = given.iter().filter_map(Argument::place);
+        self.sinks.extend(changed.map(|it| Sink::Variable(it.root)));
+        for argument in given {
+            if let Argument::Value(value) = argument {
+                self.expr(value);
+            }
+        }
+        self.sinks.truncate(outer);
+        let places = given.iter().enumerate();
+        let places = places.filter_map(|(index, argument)| Some((index, argument.place()?)));
+        places.clone().for_each(|(_, place)| self.keys(&place.path));
+        let targets = places.map(|(index, place)| (index, self.target(place, span, is_value)));
+        let targets = targets.collect();
+        self.add(Event::Call(function, targets, span));
+    }
+
+    fn arms(&mut self, arms: &'b [Arm], otherwise: Option<&'b Block>) {
+        let mut ends = Vec::new();
+        for arm in arms {
+            let mut failed = Vec::new();
+            for Condition { bound, holds } in &arm.conditions {
+                bound.iter().for_each(|(it, value)| self.bind(*it, value));
+                self.expr(holds);
+                failed.extend(self.current);
+            }
+            self.block(&arm.block);
+            ends.extend(self.current.take());
+            self.join(failed);
+        }
+        otherwise.into_iter().for_each(|block| self.block(block));
+        self.join(ends);
+    }
+
+    fn while_loop(&mut self, condition: &'b Expr, body: &'b Block) {
+        self.add(Event::Join);
+        let head = self.current;
+        self.loops.push((head, Vec::new()));
+        self.expr(condition);
+        let is_endless = matches!(condition.kind, ExprKind::Bool(true));
+        let done = self.current.filter(|_| !is_endless);
+        self.block(body);
+        self.repeat(head);
+        let exits = self.loops.pop().into_iter().flat_map(|it| it.1);
+        self.join(exits.chain(done));
+    }
+
+    fn for_loop(&mut self, clause: &'b Clause, body: &'b Block) {
+        let head = self.begin_turn(clause);
+        self.loops.push((head, Vec::new()));
+        self.block(body);
+        self.repeat(head);
+        let exits = self.loops.pop().into_iter().flat_map(|it| it.1);
+        self.join(exits.chain(head));
+    }
+
+    /// A comprehension or quantifier, which evaluates `items` in each turn.
+    fn each(&mut self, clause: &'b Clause, items: &[&'b Expr]) {
+        let head = self.begin_turn(clause);
+        items.iter().for_each(|item| self.expr(item));
+        self.repeat(head);
+        self.join(head);
+    }
+
+    /// Evaluates the source of a loop, and begins a turn. Returns the head of the loop.
+    fn begin_turn(&mut self, clause: &'b Clause) -> Option<usize> {
+        match &clause.source {
+            Source::Values(values) => self.expr(values),
+            Source::Range(from, to) => [from, to].into_iter().for_each(|it| self.expr(it)),
+        }
+        let bounds = clause.window.bounds.iter();
+        bounds.for_each(|bound| self.expr(&bound.value));
+        self.add(Event::Join);
+        let head = self.current;
+        if let Some(key) = self.distinct_key(clause) {
+            self.loop_keys.insert(key);
+            self.add(Event::Bind(key));
+        }
+        self.clauses.push(clause);
+        let element = clause.value.map(|local| (local, Initial::Element(clause)));
+        self.initial.extend(element);
+        clause.parts.iter().for_each(|part| self.statement(part));
+        if let Some(condition) = &clause.condition {
+            self.expr(condition);
+            let selected = self.current;
+            self.repeat(head);
+            self.current = selected;
+        }
+        head
+    }
+
+    /// The variable of a loop that no two turns share: an index or a key.
+    fn distinct_key(&self, clause: &Clause) -> Option<LocalId> {
+        // `for var` goes over the list of a map's keys, and skips those that are gone.
+        let is_map_key = |value: &LocalId| {
+            let aliases = self.scope.locals.iter().filter_map(|it| it.alias.as_ref());
+            let mut steps = aliases.flat_map(|name| &name.alias.path);
+            clause.condition.is_some()
+                && steps
+                    .any(|step| matches!(step, alias::Step::Index { key, .. } if key.0 == *value))
+        };
+        clause.key.or(clause.value.filter(is_map_key))
+    }
+
+    /// Control goes back to the head of a loop.
+    fn repeat(&mut self, head: Option<usize>) {
+        if let (Some(current), Some(head)) = (self.current.take(), head) {
+            self.nodes[head].previous.push(current);
+        }
+    }
+}
