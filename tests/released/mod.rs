@@ -2,6 +2,7 @@
 
 mod embedded;
 mod files;
+mod jobs;
 mod nodes;
 mod paths;
 mod projects;
