@@ -28,7 +28,6 @@ use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::RunArgs;
 use pasc_run::commands;
-use pasc_run::snapshots::listing::Extension;
 use std::process::ExitCode;
 
 /// The commands that a build can leave out, with their Cargo features.
@@ -243,7 +242,7 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
         #[cfg(feature = "inject")]
         Command::Profile(args) => run::profile::profile(args),
         Command::Trace(command) => run::trace::trace(command),
-        Command::Listing(args) => commands::listing::listing(args, Extension::Listing),
+        Command::Listing(args) => commands::listing::listing(args),
         Command::Disasm(args) => commands::disasm::disasm(args),
         Command::Completions(args) => manual::completions(args, Cli::command()),
         Command::Man(args) => manual::man(args, Cli::command()),

@@ -5,24 +5,14 @@ use pasc_console::report::record;
 use pasc_console::review::Review;
 use pasc_run::cli::run::SavedTrace;
 use pasc_run::commands::listing::review_one;
-use pasc_run::snapshots::expected::Format;
-use pasc_run::snapshots::listing::{self, Extension};
+use pasc_run::snapshots::listing::{self, Library};
 use std::path::{MAIN_SEPARATOR, Path};
 
 /// Compares the bytecode of a program with its listing; with `PASC_ACCEPT=1` in the environment the listing is written instead. The error
 /// says what differs and what to do.
 pub fn check_listing(folder: &str, program: &str) -> Result<(), String> {
-    check(folder, program, Extension::Listing)
-}
-
-/// The earlier name of [`check_listing`]. It names a new listing `NAME.pasc.snap`.
-pub fn check_bytecode(folder: &str, program: &str) -> Result<(), String> {
-    check(folder, program, Extension::Snap)
-}
-
-fn check(folder: &str, program: &str, extension: Extension) -> Result<(), String> {
     quietly(folder, || {
-        review_one(&Path::new(folder).join(program), extension, &review())
+        review_one(&Path::new(folder).join(program), &review())
     })
 }
 
@@ -44,20 +34,15 @@ pub fn check_trace(folder: &str, program: &str, trace: &str, expected: &str) -> 
     })
 }
 
-/// The listing of a program with the library's code, without the header that its file would have.
+/// The listing of a program without the header that its file would have.
 pub fn listing_of(folder: &str, program: &str) -> Result<String, String> {
     let program = quietly(folder, || {
         pasc_run::load::without_debug(&Path::new(folder).join(program))
     })?;
-    let file = listing::file("", &listing::text(&program));
-    Ok(file
-        .splitn(3, "---\n")
-        .last()
-        .unwrap_or_default()
-        .to_owned())
+    Ok(listing::text(&program, Library::Digests))
 }
 
-/// The expected outputs of a run with these options, in format 2 and without the first line.
+/// The expected outputs of a run with these options, without the first line.
 pub fn outputs_of(
     folder: &str,
     program: &str,
@@ -75,7 +60,7 @@ pub fn outputs_of(
             expected,
             job: None,
         }
-        .transcript(&options, Format::Plain)
+        .transcript(&options)
     })
 }
 

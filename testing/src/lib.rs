@@ -15,33 +15,18 @@
 //! Paths are those of the package that holds the test. The macros run what `pasc test` runs for a listing or a trace. With
 //! `PASC_ACCEPT=1` in the environment, they save the changes instead of failing.
 //!
-//! [`listing!`] and [`outputs!`] return such texts for a snapshot library such as insta. They keep their formats in all releases.
+//! [`listing!`] and [`outputs!`] return such texts for a snapshot library such as insta.
 #![warn(missing_docs)]
 
 mod checks;
-pub mod difference;
-mod expected;
-pub mod listing;
-pub mod snapshot;
 
-pub use checks::{check_bytecode, check_listing, check_trace, listing_of, outputs_of};
-pub use expected::{Expected, agree};
+pub use checks::{check_listing, check_trace, listing_of, outputs_of};
 
 /// Fails if the bytecode of a program is not the one of its listing.
 #[macro_export]
 macro_rules! assert_listing {
     ($program:expr $(,)?) => {
         if let Err(difference) = $crate::check_listing(env!("CARGO_MANIFEST_DIR"), $program) {
-            panic!("{difference}");
-        }
-    };
-}
-
-/// The earlier name of [`assert_listing!`]. It names a new listing `NAME.pasc.snap`.
-#[macro_export]
-macro_rules! assert_bytecode {
-    ($program:expr $(,)?) => {
-        if let Err(difference) = $crate::check_bytecode(env!("CARGO_MANIFEST_DIR"), $program) {
             panic!("{difference}");
         }
     };

@@ -2,6 +2,7 @@
 
 use crate::common::{Ran, command, content, file, folder, is_full, pasc, program_of, root, text};
 use pasc_lang::SourceFile;
+use pasc_run::snapshots::listing::{self, Library};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -102,7 +103,7 @@ fn listing_of(path: &str, rewrite: impl Fn(String) -> String) -> String {
     let module = |key: &str| std::fs::read_to_string(root().join(path).with_file_name(key)).ok();
     let source = SourceFile::new(path, rewrite(content(path)));
     let source = source.with_used_files(|key| module(key).map(&rewrite));
-    pasc_testing::listing::text(&pasc_lang::compile(&source).unwrap().program)
+    listing::text(&pasc_lang::compile(&source).unwrap().program, Library::Code)
 }
 
 #[test]
@@ -131,7 +132,7 @@ fn shown(program: &str) -> Vec<String> {
     let program = pasc_lang::compile(&SourceFile::new("a.pasc", program))
         .unwrap()
         .program;
-    let file = pasc_testing::listing::file("a.pasc", &pasc_testing::listing::text(&program));
+    let file = listing::file("a.pasc", &program, Library::Code);
     file.lines()
         .map(|line| line.split("; fingerprint").next().unwrap().to_owned())
         .collect()
@@ -241,18 +242,6 @@ fn only_programs_get_a_listing() {
     assert_eq!(listing(&folder, &["--accept"]).code, 0);
     assert_eq!(listed(), ["server", "other"]);
 
-    file(
-        &folder,
-        "lib/a.pasc.listing",
-        "---\ndescription: pasc listing, format 1\n---\nprogram a\n",
-    );
-    let ran = listing(&folder, &[]);
-    assert_eq!(ran.code, 0, "{}", ran.err);
-    assert!(
-        ran.err.contains("a.pasc.listing is not compared"),
-        "{}",
-        ran.err
-    );
     assert_eq!(listing(&folder.join("lib/b.pasc"), &["--accept"]).code, 0);
     assert_eq!(listing(&folder, &["--accept"]).code, 0);
     assert_eq!(listed(), ["server", "other", "lib/b"]);

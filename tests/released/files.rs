@@ -1,8 +1,8 @@
 //! Files that released versions wrote must open whole.
 
-use crate::common::{command, content, file, folder, pasc, root, text};
+use crate::common::{content, file, folder, pasc, root};
 use pasc_lang::SourceFile;
-use pasc_testing::listing;
+use pasc_run::snapshots::{difference::Style, listing};
 use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Outputs, Plain, Process};
 use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::timer::Order;
@@ -89,21 +89,14 @@ fn a_damaged_timer_of_the_first_release_is_not_repaired() {
 
 #[test]
 fn a_built_program_holds_what_its_release_listed() {
-    let old = content(&path("c1da7af", "notes.pascb.snap"))
-        .replace(", starts_with", ", has_prefix")
-        .replace(", is_int", ", is_whole_int")
-        .replace(", parse_int", ", parse_whole_int");
-    let listed = |release| content(&path(release, "notes.pascb.listing"));
-    let listings = [old]
-        .into_iter()
-        .chain(RELEASES[1..].iter().copied().map(listed));
-    for (release, kept) in RELEASES.into_iter().zip(listings) {
+    for release in RELEASES {
+        let kept = content(&path(release, "notes.pascb.listing"));
         let program = built(release);
         assert_eq!(program.digest, Some(program.identity()));
-        let compared = listing::compare(&kept, &listing::text(&program), false);
+        let compared = listing::compare(&kept, &program, Style::short(false));
         assert_eq!(compared, Ok(None), "{release}");
         let changed = kept.replacen("load_state ", "place      ", 1);
-        let compared = listing::compare(&changed, &listing::text(&program), false);
+        let compared = listing::compare(&changed, &program, Style::short(false));
         assert!(matches!(compared, Ok(Some(_))), "{release}");
     }
 }
@@ -201,49 +194,6 @@ fn state_of_the_first_release_is_refused_by_a_program_with_other_variables() {
             "{index}"
         );
     }
-}
-
-#[test]
-fn listings_work_under_their_first_names() {
-    pasc_testing::assert_bytecode!("tests/released/c1da7af/sum.pasc");
-    let project = folder("released_listings");
-    let source = content(&path("c1da7af", "sum.pasc"));
-    let program = file(&project, "sum.pasc", &source);
-    file(&project, "sum.pasc.snap", bytes("c1da7af", "sum.pasc.snap"));
-    let foreign = "---\nsource: tests/parser.rs\n---\ntree\n";
-    file(&project, "insta.pasc.snap", foreign);
-    let code = |args: &[&str]| {
-        command(args)
-            .current_dir(&project)
-            .output()
-            .unwrap()
-            .status
-            .code()
-    };
-    let codes = || [code(&["snapshot"]), code(&["listing"])];
-    let names = || {
-        let entries = std::fs::read_dir(&project).unwrap();
-        let mut names: Vec<_> = entries
-            .map(|entry| text(entry.unwrap().file_name().as_ref()))
-            .collect();
-        names.sort();
-        names
-    };
-    assert_eq!(codes(), [Some(0); 2]);
-    file(&project, "sum.pasc", source.replace("m.by", "m.by // any"));
-    assert_eq!(codes(), [Some(0); 2]);
-    assert_eq!(code(&["listing", "--accept"]), Some(0));
-    let converted = listing::read(&project.join("sum.pasc.snap")).unwrap();
-    assert_eq!(
-        pasc_run::snapshots::listing::format(&converted),
-        Some(listing::FORMAT)
-    );
-    file(&project, "sum.pasc.snap", bytes("c1da7af", "sum.pasc.snap"));
-    file(&project, "sum.pasc", source.replace("+=", "-="));
-    assert_eq!(codes(), [Some(1); 2]);
-    assert_eq!(code(&["listing", "--accept"]), Some(0));
-    assert_eq!(codes(), [Some(0); 2]);
-    assert_eq!(names(), ["insta.pasc.snap", "sum.pasc", "sum.pasc.snap"]);
 }
 
 #[test]

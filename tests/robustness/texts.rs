@@ -4,7 +4,8 @@ use super::corpus::Corpus;
 use super::dice::Dice;
 use super::mutate;
 use super::tally::Tally;
-use pasc_testing::listing;
+use pasc_run::snapshots::difference::Style;
+use pasc_run::snapshots::listing::{self, Library};
 use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::types::{Type, TypeTable};
@@ -54,32 +55,30 @@ pub(crate) fn listing(corpus: &Corpus, dice: &mut Dice, tally: &mut Tally) {
         }
     }
     program.debug.source_text = String::from_utf8_lossy(&source).into_owned();
-    let now = listing::text(&program);
+    let library = *dice
+        .pick(&[Library::Code, Library::Digests])
+        .unwrap_or(&Library::Code);
+    let now = listing::text(&program, library);
     let mut file = listing::file(
         dice.pick(&["a.pasc", "a---", "a\n.pasc"]).unwrap_or(&""),
-        &now,
+        &program,
+        library,
     );
     let decoded = pasc_traces::text::decode(file.as_bytes())
         .expect("a listing is text")
         .0;
     assert_eq!(
-        listing::compare(&decoded, &now, false),
+        listing::compare(&decoded, &program, Style::short(false)),
         Ok(None),
         "what was written is read"
     );
-    if dice.one_in(3) {
-        file = file.replacen(
-            &format!("format {}", listing::FORMAT),
-            dice.pick(&["format 1", "format 2", "format 3"])
-                .unwrap_or(&""),
-            1,
-        );
-    }
     for _ in 0..=dice.below(4) {
         mutate::text(&mut file, &now, dice);
     }
-    tally.count(match listing::compare(&file, &now, false) {
-        Ok(_) => "listings compared",
-        Err(_) => "listings refused",
-    });
+    tally.count(
+        match listing::compare(&file, &program, Style::short(false)) {
+            Ok(_) => "listings compared",
+            Err(_) => "listings refused",
+        },
+    );
 }

@@ -44,7 +44,7 @@ fn the_reference_is_up_to_date() {
     }
     let saved = crate::common::content(PAGE);
     let [saved, page] = [&saved, &page].map(|text| text.lines().collect::<Vec<_>>());
-    if let Some(difference) = pasc_testing::difference::between(&saved, &page, 1, false) {
+    if let Some(difference) = pasc_run::snapshots::difference::between(&saved, &page, 1, false) {
         panic!("{PAGE} is out of date; run `{REGENERATE}`\n{difference}");
     }
 }

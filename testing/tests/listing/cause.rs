@@ -1,13 +1,9 @@
 //! A difference says when its cause lies outside the program's statements, and only then.
 
-use crate::{compile, example, file_of, replaced};
-use pasc_testing::listing;
+use crate::{changes, compile, example, file_of, replaced};
 
 fn summary(kept: &str, source: &str) -> String {
-    listing::compare(kept, &listing::text(&compile(source)), false)
-        .unwrap()
-        .unwrap()
-        .summary
+    changes(kept, source).unwrap().summary
 }
 
 #[test]

@@ -1,7 +1,6 @@
 //! A listing never passes for code that can behave differently.
 
-use crate::{compile, content, example, file_of, moved_to_end, replaced};
-use pasc_testing::listing;
+use crate::{changes, compile, content, example, file_of, moved_to_end, replaced};
 use pasc_vm::Program;
 use pasc_vm::instructions::{Instruction, Kind, OperandValue, ROWS, Word};
 use pasc_vm::natives::Native;
@@ -133,8 +132,7 @@ fn a_changed_operand_shows_in_loops_and_enums() {
 #[track_caller]
 fn assert_differ(before: &str, after: &str) {
     let file = file_of(&compile(before));
-    let compared = listing::compare(&file, &listing::text(&compile(after)), false);
-    assert!(matches!(compared, Ok(Some(_))), "{after}");
+    assert!(changes(&file, after).is_some(), "{after}");
 }
 
 #[test]

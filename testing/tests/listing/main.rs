@@ -6,10 +6,10 @@ mod cause;
 mod exact;
 mod quiet;
 mod reference;
-mod released;
 
 use pasc_lang::SourceFile;
-use pasc_testing::listing;
+use pasc_run::snapshots::difference::Style;
+use pasc_run::snapshots::listing::{self, Changes, Library};
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 
@@ -32,7 +32,11 @@ fn compile(source: &str) -> Program {
 }
 
 fn file_of(program: &Program) -> String {
-    listing::file("notes.pasc", &listing::text(program))
+    listing::file("notes.pasc", program, Library::Code)
+}
+
+fn changes(file: &str, source: &str) -> Option<Changes> {
+    listing::compare(file, &compile(source), Style::short(false)).unwrap()
 }
 
 #[track_caller]

@@ -293,7 +293,7 @@ fn a_long_line_is_not_repeated_in_full() {
              on Go(m) {{ reply Done {{ all: [{}] }} }}",
             terms.join(", ")
         );
-        pasc_testing::listing::text(&compile(&source)).len()
+        file_of(&compile(&source)).len()
     };
     assert!(size(400) < 5 * size(100));
 }

@@ -80,29 +80,6 @@ fn a_difference_shows_the_last_digit_and_an_invisible_character() {
 }
 
 #[test]
-fn a_snapshot_keeps_format_2_until_a_change_is_accepted() {
-    let project = sales("values_format_2");
-    let readable = project.read("expected.jsonl");
-    let plain = pasc_testing::outputs_of(
-        &text(&project.0),
-        "sales.pasc",
-        "trace.jsonl",
-        &["--advance=2h"],
-    );
-    let plain = "{\"format\": 2, \"options\": [\"--advance=2h\"]}\n".to_owned() + &plain.unwrap();
-    project.write("expected.jsonl", &plain);
-    project.expect(&format!("{RUN} --accept"), 0);
-    assert_eq!(project.read("expected.jsonl"), plain);
-    project.write(
-        "expected.jsonl",
-        &plain.replace("\"fraction\": 9", "\"fraction\": 29"),
-    );
-    assert_has(&project.expect(RUN, 1), "gross: expected 24.29, got 24.09");
-    project.expect(&format!("{RUN} --accept"), 0);
-    assert_eq!(project.read("expected.jsonl"), readable);
-}
-
-#[test]
 fn errors_failed_tests_and_debug_show_the_same_values() {
     let project = sales("values_errors");
     project.write(
@@ -263,7 +240,7 @@ fn a_listing_has_the_code_of_the_library_only_if_asked() {
 
     let full = accept(" --library code");
     assert!(full.len() > 2 * short.len() && !full.contains("; digest "));
-    assert!(full.ends_with(&pasc_testing::listing_of(&text(&project.0), "sales.pasc").unwrap()));
+    assert!(short.ends_with(&pasc_testing::listing_of(&text(&project.0), "sales.pasc").unwrap()));
     assert_eq!(accept(""), full);
     assert_eq!(accept(" --library digests"), short);
 }

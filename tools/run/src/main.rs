@@ -9,7 +9,6 @@ use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::{NoNode, RunArgs, run};
 use pasc_run::commands::{check, disasm, dump, explain, fmt, listing, new, test, verify};
-use pasc_run::snapshots::listing::Extension;
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -106,7 +105,7 @@ fn dispatch() -> Result<Code, Failed> {
         Command::Check(args) => check::check(args, &NoNode),
         Command::Run(args) => run(args, &parse_run, &NoNode),
         Command::Test(args) => test::test(args),
-        Command::Listing(args) => listing::listing(args, Extension::Listing),
+        Command::Listing(args) => listing::listing(args),
         Command::Disasm(args) => disasm::disasm(args),
         Command::Fmt(args) => fmt::fmt(args),
         Command::Explain(args) => explain::explain(args),

@@ -1,6 +1,5 @@
 //! The state as people see it: by paths such as `accounts["ann"].cents`, which a program would write too.
 
-use crate::snapshots::expected::Format;
 use pasc_traces::literal::{is_one_word, literal, readable, source};
 use pasc_traces::{Whose, json};
 use pasc_vm::types::{Type, TypeId, TypeTable};
@@ -84,16 +83,10 @@ pub(crate) fn items(value: &Value) -> &[Value] {
 }
 
 /// The lines of a final state in a snapshot. Each entry of a collection has its own line, so that a difference names it.
-pub(crate) fn snapshot_lines(
-    whose: Whose,
-    state: &Value,
-    names_process: bool,
-    format: Format,
-) -> String {
+pub(crate) fn snapshot_lines(whose: Whose, state: &Value, names_process: bool) -> String {
     let mut writer = Writer {
         types: &whose.program.types,
         process: names_process.then_some(whose.own),
-        format,
         out: String::new(),
     };
     let mut all = String::new();
@@ -117,7 +110,6 @@ pub(crate) fn snapshot_lines(
 struct Writer<'a> {
     types: &'a TypeTable,
     process: Option<&'a str>,
-    format: Format,
     out: String,
 }
 
@@ -154,13 +146,13 @@ impl Writer<'_> {
 
     fn json(&self, ty: TypeId, value: &Value) -> String {
         let mut text = String::new();
-        json::write_as(self.format.style(), self.types, ty, value, &mut text);
+        json::write_as(json::Style::Snapshot, self.types, ty, value, &mut text);
         text
     }
 
     fn line(&mut self, path: &str, key: &str, value: &str) {
         self.out += "{\"state\": ";
-        json::quote(&self.format.path(path), &mut self.out);
+        json::quote(&readable(path), &mut self.out);
         if let Some(process) = self.process {
             self.out += ", \"process\": ";
             json::quote(process, &mut self.out);

@@ -4,8 +4,8 @@
 use crate::commands::folders::Found;
 use crate::folder::programs_among;
 use crate::snapshots::difference::Style;
-use crate::snapshots::listing::{self, Extension};
-use clap::{Args, ValueEnum};
+use crate::snapshots::listing::{self, Library};
+use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::replace_file;
 use pasc_console::report::{coloured, count, say};
@@ -30,26 +30,11 @@ pub struct ListingArgs {
     library: Option<Library>,
 }
 
-#[derive(Clone, Copy, ValueEnum)]
-enum Library {
-    /// One line for each function
-    Digests,
-    /// All their instructions
-    Code,
-}
-
 /// A listing file, and what is to be checked about it.
 pub(crate) struct Listing {
     pub(crate) file: PathBuf,
-    subject: Subject,
-}
-
-enum Subject {
-    Program(PathBuf),
-    /// Its program is gone.
-    Gone,
-    /// An earlier release wrote it for a module or a test file. It does not fail the comparison.
-    NoProgram,
+    /// `None` if the program is gone.
+    program: Option<PathBuf>,
 }
 
 /// What became of the listings.
@@ -63,11 +48,11 @@ pub(crate) struct Tally {
 }
 
 /// Compares or accepts.
-pub fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed> {
+pub fn listing(args: &ListingArgs) -> Result<Code, Failed> {
     let review = Review::new(args.accept, args.full);
     let mut tally = Tally::default();
     let mut code = Code::Done;
-    for listing in find(&args.folder, extension)? {
+    for listing in find(&args.folder)? {
         if let Err(failed) = listing.review_as(args.library, &review, &mut tally) {
             code = code.max(failed.report());
         }
@@ -77,64 +62,49 @@ pub fn listing(args: &ListingArgs, extension: Extension) -> Result<Code, Failed>
 }
 
 /// Compares or accepts the listing of one program, for `assert_listing!`.
-pub fn review_one(program: &Path, extension: Extension, review: &Review) -> Result<(), Failed> {
-    Listing::of(program, extension).review(review, &mut Tally::default())
+pub fn review_one(program: &Path, review: &Review) -> Result<(), Failed> {
+    Listing::of(program).review(review, &mut Tally::default())
 }
 
+/// The first release named its listings `NAME.pasc.snap`. They are found so that they can be refused.
 pub(crate) fn is_listing_name(path: &Path) -> bool {
     let name = path.as_os_str().as_encoded_bytes();
     name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap")
 }
 
 /// The listings below a folder, the listing of a program, or the named listing. They need not exist yet.
-pub(crate) fn find(path: &Path, extension: Extension) -> Result<Vec<Listing>, Failed> {
+pub(crate) fn find(path: &Path) -> Result<Vec<Listing>, Failed> {
     if is_listing_name(path) {
         let program = path.with_extension("");
-        let is_gone = !program.exists() && path.exists() && is_ours(path);
-        let subject = if is_gone {
-            Subject::Gone
-        } else {
-            Subject::Program(program)
-        };
         return Ok(vec![Listing {
             file: path.to_owned(),
-            subject,
+            program: (!is_orphan(path)).then_some(program),
         }]);
     }
     if !path.is_dir() {
-        return Ok(vec![Listing::of(path, extension)]);
+        return Ok(vec![Listing::of(path)]);
     }
     let found = Found::below(path)?;
     let programs = programs_of(&found);
-    let mut listings = Vec::from_iter(
-        programs
-            .iter()
-            .map(|program| Listing::of(program, extension)),
-    );
-    for file in &found.listings {
-        let source = file.with_extension("");
-        let subject = if programs.contains(&source) || !is_ours(file) {
-            continue;
-        } else if !source.exists() {
-            Subject::Gone
-        } else if found.programs.binary_search(&source).is_ok() {
-            Subject::NoProgram
-        } else {
-            continue;
-        };
-        listings.push(Listing {
-            file: file.clone(),
-            subject,
-        });
-    }
+    let mut listings = Vec::from_iter(programs.iter().map(|program| Listing::of(program)));
+    let orphans = found.listings.into_iter().filter(|file| is_orphan(file));
+    listings.extend(orphans.map(|file| Listing {
+        file,
+        program: None,
+    }));
     Ok(listings)
 }
 
 impl Listing {
-    fn of(program: &Path, extension: Extension) -> Listing {
+    fn of(program: &Path) -> Listing {
+        let mut file = program.with_added_extension("listing");
+        let snap = program.with_added_extension("snap");
+        if !file.exists() && is_ours(&snap) {
+            file = snap;
+        }
         Listing {
-            file: listing::find(program, extension),
-            subject: Subject::Program(program.to_owned()),
+            file,
+            program: Some(program.to_owned()),
         }
     }
 
@@ -148,20 +118,9 @@ impl Listing {
         review: &Review,
         tally: &mut Tally,
     ) -> Result<(), Failed> {
-        match &self.subject {
-            Subject::Program(program) => compare(program, &self.file, library, review, tally),
-            Subject::Gone => remove(&self.file, "its program is gone", review)
-                .inspect_err(|_| tally.differing += 1),
-            Subject::NoProgram => match remove(&self.file, "only programs have listings", review) {
-                Err(failed) if failed.code == Code::Found => {
-                    say(format!(
-                        "note: {} is not compared, because only programs have listings; `pasc listing --accept` removes it",
-                        self.file.display()
-                    ));
-                    Ok(())
-                }
-                removed => removed,
-            },
+        match &self.program {
+            Some(program) => compare(program, &self.file, library, review, tally),
+            None => remove_orphan(&self.file, review).inspect_err(|_| tally.differing += 1),
         }
     }
 }
@@ -184,12 +143,9 @@ impl Tally {
     }
 }
 
-/// The files of a folder that get a listing. Format 1 was written for every file. So if a module has a listing in
-/// a later format, somebody asked for it, because the module also runs on its own.
+/// The files of a folder that get a listing. If a module has one, somebody asked for it, because the module also runs on its own.
 pub(crate) fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
-    let is_wanted =
-        |kept: &&PathBuf| listing::read(kept).is_ok_and(|it| listing::format(&it) > Some(1));
-    let listed = found.listings.iter().filter(is_wanted);
+    let listed = found.listings.iter().filter(|kept| is_ours(kept));
     let listed = listed.map(|kept| kept.with_extension(""));
     let listed = listed.filter(|source| found.programs.binary_search(source).is_ok());
     listed.chain(programs_among(&found.programs)).collect()
@@ -203,8 +159,6 @@ fn compare(
     review: &Review,
     tally: &mut Tally,
 ) -> Result<(), Failed> {
-    let program = crate::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
-    let now = listing::text(&program);
     let shown = path.display();
     let old = match listing::read(kept) {
         Ok(old) => Some(old),
@@ -213,29 +167,20 @@ fn compare(
         Err(error) if error.kind() == std::io::ErrorKind::InvalidData => Some(String::new()),
         Err(error) => return Err(Failed::read(kept.display(), &error)),
     };
-    let old_format = old.as_deref().and_then(listing::format);
-    if let Some(format) = old_format.filter(|format| *format > listing::FORMAT) {
+    let old_library = library_of(kept, old.as_deref().unwrap_or_default()).map_err(|problem| {
         tally.differing += 1;
-        let text = format!(
-            "{shown}: its format is {format}, and this version of pasc writes {}; use a newer pasc",
-            listing::FORMAT
-        );
-        return Err(Failed::new(Code::Found, text));
-    }
+        Failed::new(Code::Found, format!("{}: {problem}", kept.display()))
+    })?;
+    let library = library.or(old_library).unwrap_or(Library::Digests);
+    let program = crate::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
     let style = Style::of_command(coloured(), review.is_full);
-    let format = match (library, old_format) {
-        (Some(Library::Code), _) | (None, Some(..=listing::FULL_FORMAT)) => listing::FULL_FORMAT,
-        _ => listing::FORMAT,
-    };
-    let is_outdated = review.may_accept() && old_format != Some(format);
-    let compared = old.as_ref().map(|old| {
-        let changes = listing::compare_in(style, old, &now)?;
-        Ok(changes.filter(|_| !is_same_as_released(path, old)))
-    });
+    let compared = old
+        .as_ref()
+        .map(|old| listing::compare(old, &program, style));
     let (problem, lines) = match compared {
         None => ("no listing yet".to_owned(), String::new()),
-        Some(Ok(None)) if is_outdated => (
-            format!("listing converted to format {format}"),
+        Some(Ok(None)) if old_library != Some(library) => (
+            format!("listing converted to format {}", library.format()),
             String::new(),
         ),
         Some(Ok(None)) => {
@@ -253,11 +198,8 @@ fn compare(
     review
         .accept(change)
         .inspect_err(|_| tally.differing += 1)?;
-    let file = listing::file_in(
-        format,
-        &path.file_name().unwrap_or_default().to_string_lossy(),
-        &now,
-    );
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let file = listing::file(&name, &program, library);
     if file.len() > listing::MAX_FILE_BYTES {
         return Err(Failed::file(
             shown,
@@ -278,12 +220,22 @@ fn compare(
     Ok(())
 }
 
-/// Whether a listing of an earlier release differs only because the library has become faster since.
-fn is_same_as_released(path: &Path, kept: &str) -> bool {
-    listing::format(kept) <= Some(listing::FULL_FORMAT)
-        && crate::load::with_released_library(path).is_some_and(|program| {
-            listing::compare(kept, &listing::text(&program), false) == Ok(None)
-        })
+/// The form of a listing, unless its header is lost. The error is about a file that not even `--accept` may replace, because
+/// nothing has been compared with it.
+fn library_of(kept: &Path, text: &str) -> Result<Option<Library>, String> {
+    let library = listing::format(text).map(Library::of_format).transpose()?;
+    if kept
+        .extension()
+        .is_some_and(|extension| extension == "snap")
+    {
+        let name = kept.with_extension("listing");
+        return Err(format!("rename it to {}", name.display()));
+    }
+    Ok(library)
+}
+
+fn is_orphan(kept: &Path) -> bool {
+    !kept.with_extension("").exists() && kept.exists() && is_ours(kept)
 }
 
 /// The crate insta also names its files `.snap`, and those must not be removed.
@@ -292,14 +244,14 @@ fn is_ours(kept: &Path) -> bool {
         || listing::read(kept).is_ok_and(|file| listing::format(&file).is_some())
 }
 
-fn remove(kept: &Path, reason: &str, review: &Review) -> Result<(), Failed> {
+fn remove_orphan(kept: &Path, review: &Review) -> Result<(), Failed> {
     let shown = kept.display();
     review.accept(Change {
-        summary: format!("{shown}: {reason}"),
+        summary: format!("{shown}: its program is gone"),
         lines: "",
         advice: "`pasc listing --accept` removes it".to_owned(),
     })?;
     std::fs::remove_file(kept).map_err(|error| Failed::write(&shown, &error))?;
-    say(format!("{shown}: removed, because {reason}"));
+    say(format!("{shown}: removed, because its program is gone"));
     Ok(())
 }

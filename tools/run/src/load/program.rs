@@ -45,19 +45,6 @@ pub fn without_debug(path: &Path) -> Result<Program, Failed> {
     }
 }
 
-/// Compiles a source file with the standard library of 0.1.3. Gives `None` for a built program, or if that fails.
-pub(crate) fn with_released_library(path: &Path) -> Option<Program> {
-    let Loaded::Source(source) = load(path).ok()? else {
-        return None;
-    };
-    let extras = Extras {
-        released_library: true,
-        ..Extras::default()
-    };
-    let compiled = testing::compile(&source, true, extras).ok()?;
-    Some(compiled.program).filter(Program::is_intact)
-}
-
 fn extras() -> Extras {
     Extras {
         debug: KEEPS_DEBUG.load(Ordering::Relaxed),

@@ -1,7 +1,7 @@
 //! Names the present input of a run: where it comes from, and what it says.
 
 use crate::run::inspect::Selector;
-use crate::snapshots::expected::{Cause, Format, Kind};
+use crate::snapshots::expected::{Cause, Kind};
 use crate::{message, state};
 use pasc_console::exit::Failed;
 use pasc_job::machine::{Machines, ended};
@@ -228,11 +228,7 @@ impl PresentInput for Schedule<'_> {
 }
 
 /// The lines of the final states in a snapshot.
-pub(super) fn state_lines(
-    schedule: &Schedule,
-    machines: &mut Machines,
-    format: Format,
-) -> Result<String, Failed> {
+pub(super) fn state_lines(schedule: &Schedule, machines: &mut Machines) -> Result<String, Failed> {
     let names_process = schedule.members.len() > 1;
     let mut lines = String::new();
     for (member, machine) in schedule.members.iter().zip(machines) {
@@ -241,7 +237,7 @@ pub(super) fn state_lines(
                 .vm
                 .state()
                 .map_err(|failure| ended(member.whose.own, &failure))?;
-            lines += &state::snapshot_lines(member.whose, &values, names_process, format);
+            lines += &state::snapshot_lines(member.whose, &values, names_process);
         }
     }
     Ok(lines)

@@ -17,7 +17,7 @@ pub(crate) use inspect::{Question, Selector};
 pub(crate) use invariants::When;
 pub(crate) use settings::reports;
 pub use settings::{OutputForm, Settings, StateForm, StatsForm};
-pub(crate) use snapshot::{Snapshots, Transcript};
+pub(crate) use snapshot::Snapshots;
 pub(crate) use watchers::Tools;
 
 use crate::compare::Effort;

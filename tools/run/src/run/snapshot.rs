@@ -5,7 +5,7 @@
 use super::input::PresentInput;
 use crate::snapshots::difference::Style;
 use crate::snapshots::expected::{
-    Cause, Difference, Exact, FORMAT, Failure, Format, Header, Kind, Loose, Source, Verdict,
+    Cause, Difference, Exact, FORMAT, Failure, Header, Kind, Loose, Source, Verdict, readable_line,
     split_checksum,
 };
 use pasc_console::exit::{Code, Failed};
@@ -15,7 +15,7 @@ use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
 use pasc_host::cores::on_second_core;
 use pasc_job::schedule::Schedule;
-use pasc_traces::{Problem, Whose, inputs};
+use pasc_traces::{Problem, Whose, inputs, invisible};
 use std::cell::RefCell;
 use std::path::Path;
 
@@ -26,15 +26,8 @@ pub(crate) struct Snapshots<'a> {
     pub(crate) options: Vec<String>,
     /// The command that runs only this trace, if it is not the one that the user has typed.
     pub(crate) command: Option<String>,
-    /// Gets the lines instead of the file, which is then not opened.
-    pub(crate) transcript: Option<&'a RefCell<Transcript>>,
-}
-
-/// The lines of a run, without a header.
-#[derive(Default)]
-pub(crate) struct Transcript {
-    pub(crate) format: Format,
-    pub(crate) text: String,
+    /// Gets the lines below the header instead of the file, which is then not opened.
+    pub(crate) transcript: Option<&'a RefCell<String>>,
 }
 
 enum Comparison<'a> {
@@ -49,8 +42,6 @@ pub(super) struct Snapshot<'a> {
     name: String,
     settings: &'a Snapshots<'a>,
     comparison: Comparison<'a>,
-    /// That of the comparison or the transcript. A new file always gets the newest format.
-    format: Format,
     /// Why the file would be written even if the outputs are the same.
     other_change: Option<String>,
     /// The new file, if it may be accepted.
@@ -81,14 +72,12 @@ impl<'a> Snapshot<'a> {
             name: path.display().to_string(),
             settings,
             comparison: Comparison::None,
-            format: Format::Readable,
             other_change: None,
             new: None,
             other_options: None,
             event: None,
         };
-        if let Some(transcript) = settings.transcript {
-            snapshot.format = transcript.borrow().format;
+        if settings.transcript.is_some() {
             return Ok(snapshot);
         }
         if review.may_accept() {
@@ -98,7 +87,6 @@ impl<'a> Snapshot<'a> {
             snapshot.other_change = Some("does not exist yet".to_owned());
             snapshot.comparison = Comparison::Exact(Box::new(Exact::new(
                 Source::empty(&snapshot.name),
-                snapshot.format,
                 processes,
             )));
         } else {
@@ -106,7 +94,7 @@ impl<'a> Snapshot<'a> {
         }
         if review.may_accept() {
             snapshot.new = Some(Target::replace(path)?);
-            snapshot.write_formatted(|_, _| Ok(Header::line(&settings.options)))?;
+            snapshot.write(|_| Ok(Header::line(&settings.options)))?;
         } else {
             inputs::note(path);
         }
@@ -142,8 +130,7 @@ impl<'a> Snapshot<'a> {
             FileKind::ExpectedOutputs.protect(path)?;
         }
         self.comparison = if header.is_exact() {
-            self.format = header.exact_format();
-            Comparison::Exact(Box::new(Exact::new(source, self.format, processes)))
+            Comparison::Exact(Box::new(Exact::new(source, processes)))
         } else {
             self.other_change = may_accept.then(|| {
                 format!("is not in format {FORMAT}, which also has the inputs and the final state")
@@ -153,15 +140,11 @@ impl<'a> Snapshot<'a> {
         Ok(())
     }
 
-    /// Refuses a newer format, and notes options that are not those of this run.
+    /// Refuses another format, and notes options that are not those of this run.
     fn check_header(&mut self, header: &Header) -> Result<(), Failed> {
-        if header.format > FORMAT {
-            let problem = format!(
-                "its format is {}, and this version of pasc knows only {FORMAT}; use a newer pasc",
-                header.format
-            );
-            return Err(Failed::file(&self.name, problem));
-        }
+        header
+            .check_format()
+            .map_err(|problem| Failed::file(&self.name, problem))?;
         if header.options != self.settings.options {
             let remark = if header.is_exact() {
                 ""
@@ -213,8 +196,8 @@ impl<'a> Snapshot<'a> {
         schedule: &Schedule,
     ) -> Result<(), Failed> {
         self.event = None;
-        let line = &self
-            .write_formatted(|side, format| Ok(format.line(schedule.whose(), &lines[side])))?;
+        let program = schedule.whose().program;
+        let line = &self.write(|side| Ok(readable_line(program, &lines[side])))?;
         self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.input(kind, line, schedule.cause()),
             _ => Ok(()),
@@ -232,7 +215,7 @@ impl<'a> Snapshot<'a> {
         // One new output would change the checksums of all later ones.
         let bare = |side: usize| split_checksum(lines[side]).0;
         let bare = if self.is_exact() {
-            self.write_formatted(|side, format| Ok(format.line(schedule.whose(), &bare(side))))?
+            self.write(|side| Ok(readable_line(schedule.whose().program, &bare(side))))?
         } else {
             bare(0)
         };
@@ -250,7 +233,7 @@ impl<'a> Snapshot<'a> {
         schedule: &Schedule,
     ) -> Result<bool, Failed> {
         self.begin_effect(schedule)?;
-        self.write_formatted(|_, format| Ok(failure.line(format)))?;
+        self.write(|_| Ok(failure.line()))?;
         self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.failure(failure),
             Comparison::Loose(loose, _) => loose.take_failure(failure),
@@ -258,12 +241,12 @@ impl<'a> Snapshot<'a> {
         })
     }
 
-    /// Takes the lines of the final states, which `lines` writes in any format.
+    /// Takes the lines of the final states. Each side calls `lines`.
     pub(super) fn states(
         &mut self,
-        mut lines: impl FnMut(Format) -> Result<String, Failed>,
+        mut lines: impl FnMut() -> Result<String, Failed>,
     ) -> Result<(), Failed> {
-        let lines = self.write_formatted(|_, format| lines(format))?;
+        let lines = self.write(|_| lines())?;
         let Comparison::Exact(exact) = &mut self.comparison else {
             return Ok(());
         };
@@ -271,27 +254,21 @@ impl<'a> Snapshot<'a> {
         compared.or_else(|problem| self.give_up(problem))
     }
 
-    /// `lines` makes the lines of a side in a format. Returns those of the first side, in the format of the comparison.
-    fn write_formatted(
+    /// `lines` makes the lines of a side. Returns those of the first side.
+    fn write(
         &mut self,
-        mut lines: impl FnMut(usize, Format) -> Result<String, Failed>,
+        mut lines: impl FnMut(usize) -> Result<String, Failed>,
     ) -> Result<String, Failed> {
-        let written = |format: Format, lines: &str| {
-            String::from_iter(lines.lines().map(|line| format.written(line) + "\n"))
+        let written = |lines: &str| {
+            String::from_iter(lines.lines().map(|line| invisible::escaped(line) + "\n"))
         };
-        let compared = lines(0, self.format)?;
+        let compared = lines(0)?;
         if let Some(transcript) = self.settings.transcript {
-            transcript.borrow_mut().text += &written(self.format, &compared);
+            *transcript.borrow_mut() += &written(&compared);
         }
         if let Some(new) = &mut self.new {
-            let newest = match self.format {
-                Format::Readable => &compared,
-                Format::Plain => &lines(0, Format::Readable)?,
-            };
-            let first = written(Format::Readable, newest);
-            let second = on_second_core(|| {
-                lines(1, Format::Readable).map(|lines| written(Format::Readable, &lines))
-            })?;
+            let first = written(&compared);
+            let second = on_second_core(|| lines(1).map(|lines| written(&lines)))?;
             new.write_both([first.as_bytes(), second.as_bytes()])?;
         }
         Ok(compared)

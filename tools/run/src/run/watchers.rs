@@ -70,11 +70,7 @@ impl<'a> Watchers<'a> {
             return Ok(());
         };
         if is_whole && snapshot.is_exact() {
-            snapshot.states(|format| {
-                world.agree_on("the state", |schedule, machines| {
-                    state_lines(schedule, machines, format)
-                })
-            })?;
+            snapshot.states(|| world.agree_on("the state", state_lines))?;
         }
         let schedule = world.schedule();
         if let Some(until) = schedule

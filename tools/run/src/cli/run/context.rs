@@ -6,7 +6,7 @@ use crate::cli::mode::ModeName;
 use crate::compare::{Builds, Effort};
 use crate::coverage::Coverage;
 use crate::load;
-use crate::run::{Snapshots, Tools, Transcript, When, run_watched};
+use crate::run::{Snapshots, Tools, When, run_watched};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_console::review::Review;
@@ -25,7 +25,7 @@ pub(super) struct Context<'a> {
     pub(super) effort: Effort,
     /// See [`Snapshots`].
     pub(super) command: Option<String>,
-    pub(super) transcript: Option<&'a RefCell<Transcript>>,
+    pub(super) transcript: Option<&'a RefCell<String>>,
     /// Gets the lines that ran, instead of a report.
     pub(super) coverage: Option<&'a RefCell<Coverage>>,
 }

@@ -6,8 +6,6 @@ use crate::cli::inspect::InspectArgs;
 use crate::cli::mode::ModeName;
 use crate::compare::Effort;
 use crate::coverage::Coverage;
-use crate::run::Transcript;
-use crate::snapshots::expected::Format;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record};
 use pasc_console::review::Review;
@@ -73,18 +71,15 @@ impl SavedTrace<'_> {
     }
 
     /// What `--accept` would write below the first line, with these options. The file of expected outputs is not read.
-    pub fn transcript(&self, options: &[String], format: Format) -> Result<String, Failed> {
-        let transcript = RefCell::new(Transcript {
-            format,
-            text: String::new(),
-        });
+    pub fn transcript(&self, options: &[String]) -> Result<String, Failed> {
+        let transcript = RefCell::default();
         let review = Review::of_project(false, false, String::new());
         let context = Context {
             transcript: Some(&transcript),
             ..self.context(&review)
         };
         match record(false, || self.run_with(options, &context, &|_| {})) {
-            (Ok(Code::Done), _) => Ok(transcript.take().text),
+            (Ok(Code::Done), _) => Ok(transcript.take()),
             (Ok(code), said) => Err(Failed::new(
                 code,
                 said.trim_end().trim_start_matches("error: "),

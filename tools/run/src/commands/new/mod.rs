@@ -8,7 +8,7 @@ mod explained;
 use crate::cli::files::FileArgs;
 use crate::cli::run::{SavedTrace, relative};
 use crate::sample::{COPIED_RECORDS, Request};
-use crate::snapshots::expected::{Format, Header};
+use crate::snapshots::expected::Header;
 use crate::snapshots::listing;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
@@ -138,7 +138,7 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
         let text = format!(
             "{}\n{}",
             Header::line(&options),
-            saved.transcript(&options, Format::Readable)?
+            saved.transcript(&options)?
         );
         std::fs::write(saved.expected, text).map_err(unwritten)?;
     }
@@ -261,6 +261,6 @@ fn compile(file: &str, text: &str) -> Result<Program, Failed> {
 fn listing_of(file: &str, program: &Program) -> (String, String) {
     (
         format!("{file}.listing"),
-        listing::file_in(listing::FORMAT, file, &listing::text(program)),
+        listing::file(file, program, listing::Library::Digests),
     )
 }

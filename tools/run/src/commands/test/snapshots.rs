@@ -8,7 +8,6 @@ use crate::cli::run::{SavedTrace, check_job};
 use crate::commands::folders::Found;
 use crate::commands::listing::{self, Listing, Tally, is_listing_name};
 use crate::coverage::Coverage;
-use crate::snapshots::listing::Extension;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, quoted, record, say};
 use pasc_console::review::Review;
@@ -44,9 +43,7 @@ impl Snapshots {
             } else if path.is_dir() {
                 found.traces.extend(traces::in_folder(path));
             } else if is_listing_name(path) {
-                found
-                    .listings
-                    .extend(listing::find(path, Extension::Listing)?);
+                found.listings.extend(listing::find(path)?);
             } else if is_job_name(path) {
                 let job = JobFile::read(path)?.ok_or_else(|| {
                     Failed::in_file(path, "this is a cluster file; `pasc sim` tests it")
@@ -99,7 +96,7 @@ impl Snapshots {
                 self.skipped.push((Kind::Trace, trace.file));
             }
         }
-        for listing in listing::find(path, Extension::Listing)? {
+        for listing in listing::find(path)? {
             if is_wanted(&listing.file) {
                 self.listings.push(listing);
             } else if listing.file.exists() {

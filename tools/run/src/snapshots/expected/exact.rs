@@ -6,7 +6,7 @@
 //! While the lines are equal, only the present step is in memory. From the first difference on, both sides are kept.
 
 use super::failure::Failure;
-use super::format::Format;
+use super::format::readable_line;
 use super::report::{self, Difference};
 use super::source::Source;
 use crate::snapshots::difference::Style;
@@ -75,7 +75,6 @@ pub enum Verdict {
 
 pub struct Exact<'p> {
     source: Source,
-    format: Format,
     processes: Vec<Whose<'p>>,
     /// Both sides, from the last step in which they have agreed.
     expected: Vec<Step>,
@@ -88,10 +87,9 @@ pub struct Exact<'p> {
 }
 
 impl<'p> Exact<'p> {
-    pub fn new(source: Source, format: Format, processes: Vec<Whose<'p>>) -> Exact<'p> {
+    pub fn new(source: Source, processes: Vec<Whose<'p>>) -> Exact<'p> {
         Exact {
             source,
-            format,
             processes,
             expected: Vec::new(),
             got: vec![Step::default()],
@@ -126,7 +124,7 @@ impl<'p> Exact<'p> {
 
     /// Returns whether the file has this failure anywhere.
     pub fn failure(&mut self, failure: &Failure) -> Result<bool, Problem> {
-        let line = failure.line(self.format);
+        let line = failure.line();
         self.output(&line)?;
         let left = self.failures.get_mut(&line).filter(|left| **left > 0);
         Ok(left.map(|left| *left -= 1).is_some() || !self.has_diverged)
@@ -244,7 +242,7 @@ impl<'p> Exact<'p> {
                 && let Ok(body) = json::parse(&body)
             {
                 input["body"] = body;
-                let text = self.format.line(*whose, &text_of(&line));
+                let text = readable_line(whose.program, &text_of(&line));
                 return json::parse(&text).map_or(text, |line| text_of(&line));
             }
         }

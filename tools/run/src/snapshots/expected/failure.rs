@@ -1,6 +1,6 @@
 //! The lines for runtime errors and refusals.
 
-use super::format::Format;
+use pasc_traces::literal::readable;
 use pasc_vm::error::{ErrorCode, Refusal, RuntimeError};
 use serde_json::Value as Json;
 
@@ -44,9 +44,9 @@ impl Failure {
     }
 
     /// The line that expects it. It has no place in the source, which any edit could move.
-    pub fn line(&self, format: Format) -> String {
+    pub fn line(&self) -> String {
         let text = Json::from(if self.shows_value {
-            format.path(&self.cause)
+            readable(&self.cause)
         } else {
             self.cause.clone()
         });
@@ -62,7 +62,7 @@ impl Failure {
     pub(super) fn fits(&self, line: &Json) -> bool {
         let text = line.get("text");
         let keys = 1 + usize::from(text.is_some());
-        let causes = [self.cause.clone(), Format::Readable.path(&self.cause)];
+        let causes = [self.cause.clone(), readable(&self.cause)];
         let is_part = |part: &str| causes.iter().any(|cause| cause.contains(part));
         line[self.key] == self.code
             && line.as_object().is_some_and(|object| object.len() == keys)

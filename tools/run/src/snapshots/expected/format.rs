@@ -1,55 +1,14 @@
-//! How the formats of an exact file write values.
-//!
-//! A run makes the lines of its inputs and outputs once, as a trace has them. It can then be compared in one format and saved in another.
+//! Writes the values in a line of an exact file for people: `"19.99"`, `"2030-01-31"` and `"1h30m"`.
 
 use pasc_traces::json::{self, Style};
-use pasc_traces::literal::readable;
 use pasc_traces::spelling::times::write_for_people;
-use pasc_traces::{Whose, invisible};
 use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
-pub enum Format {
-    /// Format 2 has decimals and dates as records, and durations as microseconds.
-    Plain,
-    /// Format 3 has `"19.99"`, `"2030-01-31"` and `"1h30m"`, and escapes invisible characters.
-    #[default]
-    Readable,
-}
-
-impl Format {
-    pub fn style(self) -> Style {
-        match self {
-            Format::Plain => Style::Plain,
-            Format::Readable => Style::Snapshot,
-        }
-    }
-
-    /// A path in the state or a key, given as source code.
-    pub fn path(self, source: &str) -> String {
-        match self {
-            Format::Plain => source.to_owned(),
-            Format::Readable => readable(source),
-        }
-    }
-
-    /// Converts the plain line of an input that a process gets, or of an output that it sends.
-    pub fn line(self, whose: Whose, plain: &str) -> String {
-        if self == Format::Plain {
-            return plain.to_owned();
-        }
-        let line = with_readable_value(whose.program, plain).unwrap_or_else(|| plain.to_owned());
-        with_readable_time(&line).unwrap_or(line)
-    }
-
-    /// A line as a file has it.
-    pub fn written(self, line: &str) -> String {
-        match self {
-            Format::Plain => line.to_owned(),
-            Format::Readable => invisible::escaped(line),
-        }
-    }
+/// Converts the line of an input or an output, as a trace has it.
+pub fn readable_line(program: &Program, plain: &str) -> String {
+    let line = with_readable_value(program, plain).unwrap_or_else(|| plain.to_owned());
+    with_readable_time(&line).unwrap_or(line)
 }
 
 /// A line ends with the name of its message and the body, or with the name of its timer and the key. Quotes inside a string are escaped,

@@ -1,7 +1,6 @@
 //! The first line of a file of expected outputs, which has its format and the options of its run.
 
 use super::exact::Kind;
-use super::format::Format;
 use pasc_traces::json;
 use serde_json::Value as Json;
 use std::fs::File;
@@ -35,11 +34,20 @@ impl Header {
         self.format > LOOSE_FORMAT
     }
 
-    pub fn exact_format(&self) -> Format {
-        if self.format < FORMAT {
-            Format::Plain
+    /// Says what to do with a file whose format this version cannot compare.
+    pub fn check_format(&self) -> Result<(), String> {
+        let format = self.format;
+        if format > FORMAT {
+            Err(format!(
+                "its format is {format}, and this version of pasc knows only {FORMAT}; use a newer pasc"
+            ))
+        } else if self.is_exact() && format < FORMAT {
+            Err(format!(
+                "its format is {format}, which this version of pasc no longer reads. Convert it with pasc 0.1.4, so that it tests the upgrade: \
+                 see that the test passes, change the format in the first line to {FORMAT}, and run `pasc test --accept`"
+            ))
         } else {
-            Format::Readable
+            Ok(())
         }
     }
 
@@ -85,17 +93,15 @@ impl Header {
         let objects = Vec::from_iter(lines.iter().filter_map(|line| json::parse(line).ok()));
         let mut headers =
             Vec::from_iter(objects.iter().filter_map(|object| Header::of(object).ok()?));
-        // Only one side of a conflict may have been saved in the newest format.
-        let is_known = |header: &Header| header.is_exact() && header.format <= FORMAT;
-        headers.dedup_by(|left, right| {
-            left == right || left.options == right.options && is_known(left) && is_known(right)
-        });
+        headers.dedup();
         let has_conflict = lines.first()?.starts_with("<<<<<<<");
         let is_loose = objects.iter().all(|object| Kind::of(object).is_none());
         match &headers[..] {
             [] if has_conflict && is_loose => Some(Header::default()),
             [only] => Some(only.clone()),
-            _ => headers.into_iter().find(|header| header.format > FORMAT),
+            _ => headers
+                .into_iter()
+                .find(|header| header.check_format().is_err()),
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Files of expected outputs. `docs/reference/expected-outputs.md` has their formats.
 //!
-//! `--accept` writes format 3. Formats 2 and 3 are compared [exactly](Exact). A file without a format number is handwritten or from an earlier
-//! release, and is compared [loosely](Loose). Both may have any layout and encoding that a trace may have.
+//! `--accept` writes format 3, which is compared [exactly](Exact). A file without a format number is compared [loosely](Loose). Both may
+//! have any layout and encoding that a trace may have.
 
 mod exact;
 mod failure;
@@ -13,7 +13,7 @@ mod source;
 
 pub use exact::{Cause, Exact, Kind, Verdict};
 pub use failure::Failure;
-pub use format::Format;
+pub use format::readable_line;
 pub use header::{FORMAT, Header};
 pub use loose::{Loose, split_checksum};
 pub use report::Difference;

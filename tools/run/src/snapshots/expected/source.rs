@@ -5,13 +5,11 @@ use pasc_traces::{Objects, Problem, Unusable};
 use serde_json::Value as Json;
 use std::fs::File;
 use std::io::{BufRead, BufReader};
-use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::Path;
 
 pub struct Source {
     name: String,
-    /// The released `pasc_testing::Expected` holds this, and has these traits.
-    input: Box<dyn BufRead + Send + Sync + UnwindSafe + RefUnwindSafe>,
+    input: Box<dyn BufRead>,
     objects: Objects,
     header: Option<Header>,
     ahead: Option<Json>,

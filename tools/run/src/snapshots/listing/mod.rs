@@ -13,7 +13,6 @@ mod library;
 mod names;
 mod paths;
 pub mod reference;
-mod released;
 mod shapes;
 mod statements;
 mod text;
@@ -22,26 +21,57 @@ mod types;
 mod values;
 
 use crate::snapshots::difference::{self, Style};
+use clap::ValueEnum;
 use pasc_vm::Program;
 use std::collections::BTreeMap;
 use std::fmt::Write;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
-/// The newest version of the text below the header.
-pub const FORMAT: u32 = 5;
-/// The version that also shows the code of the library's functions.
-pub const FULL_FORMAT: u32 = 4;
+pub use text::text;
+
+/// How a listing shows the functions of the library.
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
+pub enum Library {
+    /// One line for each function
+    Digests,
+    /// All their instructions
+    Code,
+}
+
+impl Library {
+    /// The number in the header of a file.
+    pub fn format(self) -> u32 {
+        match self {
+            Library::Code => 4,
+            Library::Digests => 5,
+        }
+    }
+
+    /// The error says what to do with a file in that format.
+    pub fn of_format(format: u32) -> Result<Library, String> {
+        match format {
+            4 => Ok(Library::Code),
+            5 => Ok(Library::Digests),
+            ..4 => Err(format!(
+                "its format is {format}, which this version of pasc no longer reads. Convert it by running \
+                 `pasc test --accept` with pasc 0.1.4, so that it tests the upgrade; or delete it and accept a new one"
+            )),
+            _ => Err(format!(
+                "its format is {format}, and this version of pasc writes 5; use a newer pasc"
+            )),
+        }
+    }
+}
 
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
+/// The same in the first release, whose listings are refused.
+const FIRST_DESCRIPTION: &str = "description: pasc snapshot, format ";
 
 /// What comes before each line of source code.
 const SOURCE_MARK: &str = "      | ";
 /// What comes before each instruction.
 const INSTRUCTION_INDENT: &str = "         ";
-
-/// What comes before the end of the appendix, which has the listing without the library's code.
-const SHORT_MARK: &str = "\n---- with digests of the library ----\n";
 
 /// The size of the largest listing file.
 pub const MAX_FILE_BYTES: usize = 1 << 30;
@@ -49,31 +79,6 @@ pub const MAX_FILE_BYTES: usize = 1 << 30;
 /// Reads a listing file, also one whose line endings a checkout on Windows has changed.
 pub fn read(path: &Path) -> std::io::Result<String> {
     pasc_traces::bounded::read_text(path, MAX_FILE_BYTES, "a listing")
-}
-
-/// How the name of a listing ends.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Extension {
-    /// `NAME.pasc.listing`
-    Listing,
-    /// `NAME.pasc.snap`, as in the first release.
-    Snap,
-}
-
-impl Extension {
-    pub fn path_of(self, program: &Path) -> PathBuf {
-        program.with_added_extension(match self {
-            Extension::Listing => "listing",
-            Extension::Snap => "snap",
-        })
-    }
-}
-
-/// The listing that a program has. If it has none, or both, the one with the preferred extension.
-pub fn find(program: &Path, preferred: Extension) -> PathBuf {
-    let paths = [preferred, Extension::Listing, Extension::Snap].map(|it| it.path_of(program));
-    let found = paths.iter().find(|path| path.exists());
-    found.unwrap_or(&paths[0]).clone()
 }
 
 /// The format that the header of a file names.
@@ -84,46 +89,19 @@ pub fn format(file: &str) -> Option<u32> {
 fn format_of(header: &str) -> Option<u32> {
     let format = header.lines().find_map(|line| {
         line.strip_prefix(DESCRIPTION)
-            .or_else(|| line.strip_prefix(released::SNAP_DESCRIPTION))
+            .or_else(|| line.strip_prefix(FIRST_DESCRIPTION))
     });
     format?.trim().parse().ok()
 }
 
-/// Describes a program for [`file()`] and [`compare`]. The text has an appendix for comparing listings of other formats, so store
-/// the result of [`file()`] and not this text.
-pub fn text(program: &Program) -> String {
-    let [full, short] = text::texts(program);
-    let short = if short == full {
-        String::new()
-    } else {
-        SHORT_MARK.to_owned() + &short
-    };
-    full + &released::appendix(program) + &short
-}
-
-/// A listing file, in the form of the crate insta: a header between lines of three dashes, and then the [`text()`] without its
-/// appendix. `name` is the name of the program's file, without folders.
-pub fn file(name: &str, text: &str) -> String {
-    file_in(FULL_FORMAT, name, text)
-}
-
-/// Like [`file()`], in [`FORMAT`] or [`FULL_FORMAT`].
-pub fn file_in(format: u32, name: &str, text: &str) -> String {
+/// A listing file, in the form of the crate insta: a header between lines of three dashes, and then the [`text()`]. `name` is the
+/// name of the program's file, without folders.
+pub fn file(name: &str, program: &Program, library: Library) -> String {
     // A name that ended with three dashes would end the header.
     let name = printable(name).replace("---", "- - -");
-    let text = in_format(format, text, "");
+    let format = library.format();
+    let text = text(program, library);
     format!("---\nsource: {name}\n{DESCRIPTION}{format}\n---\n{text}")
-}
-
-/// The [`text()`] as a file of some format has it. An earlier format stays as close to the `kept` text as it can.
-fn in_format(format: u32, text: &str, kept: &str) -> String {
-    let (text, short) = text.split_once(SHORT_MARK).unwrap_or((text, ""));
-    let (full, appendix) = released::split_appendix(text);
-    match format {
-        FORMAT if !short.is_empty() => short.to_owned(),
-        FORMAT | FULL_FORMAT => full.to_owned(),
-        _ => released::like(kept, format, appendix),
-    }
 }
 
 /// Escapes the characters that would not be read back as they were written.
@@ -148,12 +126,8 @@ pub struct Changes {
     pub lines: String,
 }
 
-/// Compares a listing file with the text of a program now. The error is a sentence about the file.
-pub fn compare(file: &str, now: &str, coloured: bool) -> Result<Option<Changes>, String> {
-    compare_in(Style::short(coloured), file, now)
-}
-
-pub fn compare_in(style: Style, file: &str, now: &str) -> Result<Option<Changes>, String> {
+/// Compares a listing file with a program. The error is a sentence about the file.
+pub fn compare(file: &str, program: &Program, style: Style) -> Result<Option<Changes>, String> {
     let mut parts = file.splitn(3, "---\n");
     let (Some(""), Some(header), Some(kept)) = (parts.next(), parts.next(), parts.next()) else {
         return Err("this is not a listing: its header is missing".to_owned());
@@ -161,13 +135,8 @@ pub fn compare_in(style: Style, file: &str, now: &str) -> Result<Option<Changes>
     let Some(format) = format_of(header) else {
         return Err("this is not a listing of a program: its header names no format".to_owned());
     };
-    if !(1..=FORMAT).contains(&format) {
-        return Err(format!(
-            "its format is {format}, and this version of pasc writes {FORMAT}"
-        ));
-    }
     let kept = kept.trim_end();
-    let now = in_format(format, now, kept);
+    let now = text(program, Library::of_format(format)?);
     let now = now.trim_end();
     // Numbers of lines are those of the file.
     let first = header.lines().count() + 3;
@@ -187,7 +156,7 @@ type Sections<'t> = BTreeMap<String, Vec<&'t str>>;
 fn sections(text: &str) -> Sections<'_> {
     let mut parts = Sections::new();
     for part in text.split("\n\n") {
-        let title = released::title(part).to_owned();
+        let title = part.lines().next().unwrap_or("").trim().to_owned();
         if !title.starts_with("program ") {
             parts.entry(title).or_default().push(part);
         }

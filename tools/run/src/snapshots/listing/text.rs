@@ -2,13 +2,13 @@
 
 use super::code::Printer;
 use super::types::{self, section};
-use super::{distinct, interface, library, printable};
+use super::{Library, distinct, interface, library, printable};
 use pasc_vm::Program;
 use pasc_vm::program::{Handler, HandlerKind};
 use std::collections::BTreeSet;
 
-/// The text below the header of a listing file: with the library's code, and with its digests.
-pub(super) fn texts(original: &Program) -> [String; 2] {
+/// The text below the header of a listing file.
+pub fn text(original: &Program, form: Library) -> String {
     let mut program = original.clone();
     program.types = distinct::types(original);
     let program = &program;
@@ -49,29 +49,26 @@ pub(super) fn texts(original: &Program) -> [String; 2] {
     }
     let declarations = types::sections(program, &printer.mentioned_types, types::packing_name);
     text.extend(declarations.lines().map(|line| printable(line) + "\n"));
-    let mut short = text.clone();
     let mut digests = Vec::new();
     for (part, is_library) in handlers
         .into_iter()
         .map(|part| (part, false))
         .chain(functions)
     {
-        push_part(&part.full, &mut text);
-        if is_library {
-            digests.push(library::digested(
+        match form {
+            Library::Code => push_part(&part.full, &mut text),
+            Library::Digests if is_library => digests.push(library::digested(
                 &printable(part.full[0].trim_start_matches("function ")),
                 &part.full,
-            ));
-        } else {
-            push_part(&part.short, &mut short);
+            )),
+            Library::Digests => push_part(&part.short, &mut text),
         }
     }
     if !digests.is_empty() {
-        short += &section(library::TITLE, digests);
+        text += &section(library::TITLE, digests);
     }
     text.pop();
-    short.pop();
-    [text, short]
+    text
 }
 
 fn push_part(lines: &[String], text: &mut String) {

@@ -2,7 +2,6 @@
 //!
 //! A message may leave out its `crc`, and fields that have their default value.
 
-use crate::snapshots::expected::exact::Kind;
 use crate::snapshots::expected::failure::Failure;
 use crate::snapshots::expected::source::Source;
 use pasc_traces::{Problem, Whose, json, jsonl};
@@ -62,15 +61,6 @@ impl<'p> Lines<'p> {
     pub(super) fn next(&mut self) -> Result<Option<Line>, Problem> {
         if let Some(line) = self.ahead.take() {
             return Ok(Some(line));
-        }
-        // The released `pasc_testing::Expected` knows only outputs, also in an exact file.
-        while self.source.header()?.is_exact()
-            && self
-                .source
-                .peek()?
-                .is_some_and(|line| Kind::of(line).is_some() || Failure::is_in(line))
-        {
-            self.source.next()?;
         }
         let Some(mut json) = self.source.next()? else {
             return Ok(None);

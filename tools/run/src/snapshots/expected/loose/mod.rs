@@ -9,7 +9,6 @@ mod lines;
 pub use lines::split_checksum;
 
 use super::failure::Failure;
-use super::format::Format;
 use super::source::Source;
 use crate::snapshots::align::align;
 use crate::snapshots::difference::{CONTEXT, Style, between_in};
@@ -123,8 +122,7 @@ impl<'p> Loose<'p> {
         let found = rest.take_failure(failure);
         let is_expected = found.is_some();
         if is_expected || !failure.is_refusal() {
-            rest.got
-                .push(found.unwrap_or_else(|| failure.line(Format::Readable)));
+            rest.got.push(found.unwrap_or_else(|| failure.line()));
         }
         Ok(is_expected)
     }
@@ -205,7 +203,7 @@ impl WrongChecksums {
 impl Rest {
     /// Removes the first line that expects a failure, and returns its text. Only handwritten lines, which are few, need a search.
     fn take_failure(&mut self, failure: &Failure) -> Option<String> {
-        let mut text = failure.line(Format::Readable);
+        let mut text = failure.line();
         if !self.failures.contains_key(&text) {
             let next = self
                 .failures
