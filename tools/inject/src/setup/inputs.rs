@@ -1,7 +1,7 @@
 //! Turns a trace into the inputs of a workload, including the start of the process and the timers that fire.
 
 use super::workload::WorkloadInput;
-use pasc_job::machine::{Subject, start};
+use pasc_job::machine::{Process, Subject};
 use pasc_job::plan::Plan;
 use pasc_job::replay::{Halt, Replay};
 use pasc_traces::{Problem, Record};
@@ -39,7 +39,8 @@ pub fn read_inputs(
         Halt::Other(failed) => InputError::Trace(Problem::Malformed(failed.text)),
     };
     let mut replay = Replay::open(&plan).map_err(error)?;
-    let machine = start(plan.mode, plan.subjects[0].whose(), options).map_err(InputError::Start)?;
+    let machine =
+        Process::start(plan.mode, plan.subjects[0].whose(), options).map_err(InputError::Start)?;
     let records = replay.inputs(&mut [machine]).map_err(error)?;
     Ok(records.into_iter().map(WorkloadInput::of_record).collect())
 }
