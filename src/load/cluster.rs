@@ -9,8 +9,7 @@ use pasc_console::report::say;
 use pasc_core::service::addresses::gateway_of;
 use pasc_core::service::module;
 use pasc_host::cluster_file::merge::{merge, set};
-use pasc_host::cluster_file::schema::{self, DIRECTORY_PER_FILE, EXTENDS, REPLICATED};
-use pasc_host::cluster_file::{Additions, Config, Tls};
+use pasc_host::cluster_file::{self, Config, DIRECTORY_PER_FILE, EXTENDS, REPLICATED, Tls};
 use pasc_host::config::Kind;
 use pasc_host::members::Members;
 use pasc_lang::SourceFile;
@@ -24,25 +23,14 @@ use toml::{Table, Value};
 const MAX_FILES: u32 = 8;
 const MAX_BYTES: usize = 1 << 20;
 
-/// A checked cluster file whose programs have not been read yet.
-struct Parsed {
-    config: Config,
-    additions: Additions,
-    build: Build,
-    directory_per_file: bool,
-    forces_rollback: bool,
-    /// The names of the replicated processes.
-    replicated: Vec<String>,
-}
-
 /// A cluster file, and the program of each kind of process.
-type Loaded = (Config, Additions, Vec<Program>);
+type Loaded = (Config, Vec<Program>);
 
 /// Reads a cluster for the simulator, with the values of `--set`.
 #[cfg(feature = "sim")]
 pub(crate) fn simulated(path: &Path, settings: &[String]) -> Result<pasc_sim::Cluster, Failed> {
-    let (config, additions, programs) = load(path, settings)?;
-    let cluster = pasc_sim::Cluster::with_additions(config, additions, programs);
+    let (config, programs) = load(path, settings)?;
+    let cluster = pasc_sim::Cluster::new(config, programs);
     cluster.map_err(|error| Failed::in_file(path, error))
 }
 
@@ -64,32 +52,27 @@ pub(crate) fn plan(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
 /// Reads a cluster in order to ask its running nodes. It opens no program's file, because the nodes may run another version than the file
 /// holds by now. See [`Plan::to_ask`].
 pub(crate) fn plan_to_ask(path: &Path, settings: &[String]) -> Result<Plan, Failed> {
-    let mut parsed = read(path, settings)?;
-    for kind in &mut parsed.config.process {
+    let mut config = read(path, settings)?;
+    let services = config.process.iter().filter(|kind| kind.replicated);
+    let gateways = Vec::from_iter(services.map(|kind| gateway_of(&kind.name)));
+    for kind in &mut config.process {
         // An operator's orders need the gateway's messages.
-        let is_gateway = |service: &String| kind.name == gateway_of(service);
-        if parsed.replicated.iter().any(is_gateway) {
+        if gateways.contains(&kind.name) {
             kind.program = format!("{}/gateway.pasc", module::FOLDER);
         }
     }
     let mut programs = Vec::new();
     let mut placeholders = Vec::new();
-    for (index, kind) in parsed.config.process.iter().enumerate() {
+    for (index, kind) in config.process.iter().enumerate() {
         if is_builtin(kind.program.as_ref()) {
-            programs.push(parsed.program(path, kind)?);
+            programs.push(program(path, &config, kind)?);
         } else {
-            programs.push(placeholder(path, parsed.replicated.contains(&kind.name))?);
+            programs.push(placeholder(path, kind.replicated)?);
             placeholders.push(index);
         }
     }
-    let mut plan = Plan::to_ask(path, parsed.config, programs, placeholders)?;
-    complete(
-        path,
-        &mut plan.config,
-        &plan.members,
-        parsed.directory_per_file,
-    )?;
-    plan.additions = parsed.additions;
+    let mut plan = Plan::to_ask(path, config, programs, placeholders)?;
+    complete(path, &mut plan.config, &plan.members)?;
     Ok(plan)
 }
 
@@ -130,38 +113,31 @@ pub(crate) fn parse_unsaved(
     path: &Path,
     content: Table,
     settings: &[String],
-) -> Result<(Config, Additions), Failed> {
-    let parsed = parse(path, extended(path, content, MAX_FILES)?, settings)?;
-    Ok((parsed.config, parsed.additions))
+) -> Result<Config, Failed> {
+    parse(path, extended(path, content, MAX_FILES)?, settings)
 }
 
-fn plan_of(path: &Path, (config, additions, programs): Loaded) -> Result<Plan, Failed> {
-    if let Err(error) = check_for_simulator(&config, &additions, &programs) {
+fn plan_of(path: &Path, (config, programs): Loaded) -> Result<Plan, Failed> {
+    if let Err(error) = check_for_simulator(&config, &programs) {
         let path = path.display();
         say(format!(
             "warning: {path}: {error} (`pasc sim` refuses this)"
         ));
     }
-    let mut plan = Plan::new(path, config, programs)?;
-    plan.additions = additions;
+    let plan = Plan::new(path, config, programs)?;
     plan.check_http()?;
     Ok(plan)
 }
 
 /// Checks all tables of a cluster file.
 pub(crate) fn check(path: &Path) -> Result<(), Failed> {
-    let (config, additions, programs) = load(path, &[])?;
-    check_for_simulator(&config, &additions, &programs)
-        .map_err(|error| Failed::in_file(path, error))
+    let (config, programs) = load(path, &[])?;
+    check_for_simulator(&config, &programs).map_err(|error| Failed::in_file(path, error))
 }
 
-fn check_for_simulator(
-    _config: &Config,
-    _additions: &Additions,
-    _programs: &[Program],
-) -> Result<(), String> {
+fn check_for_simulator(_config: &Config, _programs: &[Program]) -> Result<(), String> {
     #[cfg(feature = "sim")]
-    pasc_sim::Cluster::with_additions(_config.clone(), _additions.clone(), _programs.to_vec())?;
+    pasc_sim::Cluster::new(_config.clone(), _programs.to_vec())?;
     Ok(())
 }
 
@@ -176,7 +152,7 @@ pub(crate) fn load(path: &Path, settings: &[String]) -> Result<Loaded, Failed> {
     compile(path, read(path, settings)?)
 }
 
-fn read(path: &Path, settings: &[String]) -> Result<Parsed, Failed> {
+fn read(path: &Path, settings: &[String]) -> Result<Config, Failed> {
     let inside = path.join("cluster.toml");
     if inside.is_file() {
         let text = format!("this is a directory; did you mean {}?", inside.display());
@@ -185,7 +161,7 @@ fn read(path: &Path, settings: &[String]) -> Result<Parsed, Failed> {
     parse(path, table(path, MAX_FILES)?, settings)
 }
 
-fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, Failed> {
+fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Config, Failed> {
     if table.is_empty() {
         let error = "it is empty; a cluster has at least a `name` and a `[[process]]`";
         return Err(Failed::in_file(path, error));
@@ -199,13 +175,13 @@ fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, F
     for assignment in later {
         set(&mut table, &assignment).map_err(|error| Failed::usage(format!("`--set` {error}")))?;
     }
-    let (mut config, additions, loader) = schema::parse(table).map_err(invalid)?;
+    let mut config = cluster_file::parse(table).map_err(invalid)?;
     // Files are merged and services expanded by now, so these two would have no effect.
-    if loader.extends.is_some() {
+    if config.extends.is_some() {
         return Err(invalid(format!("`--set` cannot change `{EXTENDS}`")));
     }
-    for (kind, is_replicated) in config.process.iter().zip(loader.replicated) {
-        if is_replicated == Some(true) && !replicated.contains(&kind.name) {
+    for kind in &config.process {
+        if kind.replicated && !replicated.contains(&kind.name) {
             return Err(invalid(format!("`{}` cannot be `{REPLICATED}`", kind.name)));
         }
     }
@@ -214,67 +190,49 @@ fn parse(path: &Path, mut table: Table, settings: &[String]) -> Result<Parsed, F
         let default = || beside(path, Tls::DIRECTORY).to_string_lossy().into_owned();
         tls.directory.get_or_insert_with(default);
     }
-    Ok(Parsed {
-        config,
-        additions,
-        build: match loader.optimise {
-            None | Some(true) => Build::Optimised,
-            Some(false) => Build::Unoptimised,
-        },
-        forces_rollback: loader.force_rollback.unwrap_or(false),
-        directory_per_file: loader.directory_per_file.unwrap_or(false),
-        replicated,
-    })
+    Ok(config)
 }
 
-impl Parsed {
-    /// Reads and compiles the program of one kind of process.
-    fn program(&self, path: &Path, kind: &Kind) -> Result<Program, Failed> {
-        let program = Path::new(&kind.program);
-        if is_builtin(program) {
-            builtin::text(program)
-                .map_err(|error| Failed::in_file(path, format!("{}: {error}", kind.program)))?;
-        }
-        check_ending(program, &["pasc", "pascb"])?;
-        if self.replicated.contains(&kind.name) {
-            service::build(program, self.build)
-        } else {
-            runnable(program, self.build)
-        }
+/// Reads and compiles the program of one kind of process.
+fn program(path: &Path, config: &Config, kind: &Kind) -> Result<Program, Failed> {
+    let build = match config.optimise {
+        None | Some(true) => Build::Optimised,
+        Some(false) => Build::Unoptimised,
+    };
+    let program = Path::new(&kind.program);
+    if is_builtin(program) {
+        builtin::text(program)
+            .map_err(|error| Failed::in_file(path, format!("{}: {error}", kind.program)))?;
+    }
+    check_ending(program, &["pasc", "pascb"])?;
+    if kind.replicated {
+        service::build(program, build)
+    } else {
+        runnable(program, build)
     }
 }
 
-fn compile(path: &Path, mut parsed: Parsed) -> Result<Loaded, Failed> {
-    let kinds = &parsed.config.process;
-    let programs = kinds.iter().map(|kind| parsed.program(path, kind));
+fn compile(path: &Path, mut config: Config) -> Result<Loaded, Failed> {
+    let kinds = &config.process;
+    let programs = kinds.iter().map(|kind| program(path, &config, kind));
     let mut programs = programs.collect::<Result<Vec<_>, _>>()?;
-    if parsed.forces_rollback {
+    if config.force_rollback {
         programs
             .iter_mut()
             .for_each(pasc_vm::upgrade::force_rollback);
     }
     let members = Members::new(kinds, &programs.iter().collect::<Vec<_>>());
     let members = members.map_err(|error| Failed::in_file(path, error))?;
-    complete(
-        path,
-        &mut parsed.config,
-        &members,
-        parsed.directory_per_file,
-    )?;
-    Ok((parsed.config, parsed.additions, programs))
+    complete(path, &mut config, &members)?;
+    Ok((config, programs))
 }
 
 /// Checks the addresses of the nodes, and gives their directory its default.
-fn complete(
-    path: &Path,
-    config: &mut Config,
-    members: &Members,
-    directory_per_file: bool,
-) -> Result<(), Failed> {
+fn complete(path: &Path, config: &mut Config, members: &Members) -> Result<(), Failed> {
     let sockets = config.nodes.check(members, &config.process, &config.port);
     sockets.map_err(|error| Failed::in_file(path, error))?;
     if config.nodes.directory.is_none() {
-        let directory = directory::default(path, config, members, directory_per_file);
+        let directory = directory::default(path, config, members);
         config.nodes.directory = Some(directory.to_string_lossy().into_owned());
     }
     Ok(())
@@ -331,7 +289,7 @@ fn resolve_paths(file: &Path, table: &mut Table) {
         }
     };
     for (name, value) in table.iter_mut() {
-        let keys = schema::path_keys(name);
+        let keys = cluster_file::path_keys(name);
         let items = match value {
             Value::Array(items) => items.as_mut_slice(),
             value => std::slice::from_mut(value),

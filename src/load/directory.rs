@@ -10,15 +10,16 @@ use std::path::{Path, PathBuf};
 
 /// `.pasc/NAME` beside the file, or `.pasc/NAME-FILE` if each file has its own. State that a file has already saved in
 /// the shared directory stays in use.
-pub(super) fn default(file: &Path, config: &Config, members: &Members, per_file: bool) -> PathBuf {
+pub(super) fn default(file: &Path, config: &Config, members: &Members) -> PathBuf {
     let folder = file.parent().filter(|_| !is_builtin(file));
     let folder = folder.unwrap_or(Path::new("")).join(".pasc");
     let shared = folder.join(&config.name);
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
     let own = folder.join(format!("{}-{stem}", config.name));
-    match per_file && (own.exists() || !is_saved_by(&shared, config, members)) {
-        true => own,
-        false => shared,
+    if config.directory_per_file && (own.exists() || !is_saved_by(&shared, config, members)) {
+        own
+    } else {
+        shared
     }
 }
 

@@ -184,12 +184,11 @@ fn measure_server(args: &BenchArgs, load: &Load, pace: Pace) -> Result<Measured,
 #[cfg(feature = "sim")]
 fn measure_cluster(args: &BenchArgs, file: &Path, pace: Pace) -> Result<Measured, Failed> {
     use pasc_sim::measure::{Error, measure};
-    let (mut config, additions, programs) = crate::load::cluster::load(file, &args.set)?;
+    let (mut config, programs) = crate::load::cluster::load(file, &args.set)?;
     let plan = pasc_cluster::Plan::new(file, config.clone(), programs.clone())?;
     // Only the simulator injects faults, and these may name nodes that `--set` has removed.
     config.faults = Default::default();
-    let cluster = pasc_sim::Cluster::with_additions(config, additions, programs)
-        .map_err(|error| plan.error(error))?;
+    let cluster = pasc_sim::Cluster::new(config, programs).map_err(|error| plan.error(error))?;
     if !cluster.has_clients() {
         return Err(plan.error("it has no [clients], which say what to ask"));
     }

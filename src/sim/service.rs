@@ -166,10 +166,9 @@ impl ServiceArgs {
             }
             files.push(own.add_lists(path, &mut versions[index], settings)?);
         }
-        let (config, additions, programs) =
-            cluster::load_unsaved(path, files.swap_remove(0), settings)?;
-        let mut cluster = Cluster::with_additions(config, additions, programs)
-            .map_err(|error| Failed::in_file(path, error))?;
+        let (config, programs) = cluster::load_unsaved(path, files.swap_remove(0), settings)?;
+        let mut cluster =
+            Cluster::new(config, programs).map_err(|error| Failed::in_file(path, error))?;
         let service = Service {
             versions,
             upgrades: self.upgrade.len(),
@@ -210,8 +209,7 @@ impl ServiceArgs {
                 settings,
             ]
             .concat();
-            let parse =
-                |settings| cluster::parse_unsaved(path, file.clone(), settings).map(|it| it.0);
+            let parse = |settings| cluster::parse_unsaved(path, file.clone(), settings);
             version.lists.push([parse(settings)?, parse(&short_log)?]);
             longest = file;
         }

@@ -1,7 +1,7 @@
 //! The schema of cluster files, its errors, and its reference page.
 
 use crate::common::{content, file, folder, pasc};
-use pasc_host::cluster_file::{parse_all, schema};
+use pasc_host::cluster_file::parse;
 use std::collections::{BTreeMap, BTreeSet};
 
 const SMALLEST: &str = "name = 'a'\n[[process]]\nname = 'a'\nprogram = 'a.pasc'\n";
@@ -22,7 +22,7 @@ fn schema_keys() -> BTreeMap<String, String> {
     let mut keys = BTreeMap::new();
     let mut tables = vec![(String::new(), String::new())];
     while let Some((prefix, headers)) = tables.pop() {
-        let error = schema::parse(format!("{headers}unknown = 1").parse().unwrap()).unwrap_err();
+        let error = parse(format!("{headers}unknown = 1").parse().unwrap()).unwrap_err();
         for key in offered(&error, "unknown") {
             let path = format!("{prefix}{key}");
             tables.push((format!("{path}."), format!("{headers}[{path}]\n")));
@@ -97,10 +97,13 @@ fn a_wrong_setting_is_refused_with_its_key() {
 }
 
 #[test]
-fn added_fault_counts_are_read_and_limited() {
-    let parse = |faults: &str| parse_all(format!("faults = {faults}\n{SMALLEST}").parse().unwrap());
+fn fault_counts_are_read_and_limited() {
+    let faults = |text: &str| {
+        let config = parse(format!("faults = {text}\n{SMALLEST}").parse().unwrap())?;
+        config.check().map(|()| config.faults)
+    };
     for none in ["{}", "[]"] {
-        assert!(!parse(none).unwrap().1.faults.has_any());
+        assert_eq!(faults(none).unwrap().power_cuts.ends(), [0, 0]);
     }
     for key in [
         "power_cuts",
@@ -111,25 +114,13 @@ fn added_fault_counts_are_read_and_limited() {
         "memory_shortages",
         "interruptions",
     ] {
-        let (config, additions) = parse(&format!("{{ {key} = [0, 2], pauses = 3 }}")).unwrap();
-        assert!(additions.faults.has_any(), "{key}");
-        assert_eq!(config.faults.pauses.ends(), [3, 3]);
+        let read = faults(&format!("{{ {key} = [0, 2], pauses = 3 }}")).unwrap();
+        assert_eq!(read.pauses.ends(), [3, 3]);
+        let written = toml::Table::try_from(&read).unwrap();
+        assert_eq!(written[key].to_string(), "[0, 2]");
         for wrong in ["100001", "[2, 1]"] {
-            let error = parse(&format!("{{ {key} = {wrong} }}")).unwrap_err();
+            let error = faults(&format!("{{ {key} = {wrong} }}")).unwrap_err();
             assert!(error.contains(&format!("`faults.{key}`")), "{error}");
         }
-    }
-}
-
-#[test]
-fn the_library_refuses_keys_that_only_the_command_acts_on() {
-    for text in [
-        format!("extends = 'b.toml'\n{SMALLEST}"),
-        format!("optimise = false\n{SMALLEST}"),
-        format!("directory_per_file = true\n{SMALLEST}"),
-        format!("{SMALLEST}replicated = true"),
-    ] {
-        let error = parse_all(text.parse().unwrap()).unwrap_err();
-        assert!(error.starts_with("unknown field"), "{error}");
     }
 }

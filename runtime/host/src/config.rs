@@ -188,6 +188,9 @@ pub struct Kind {
     /// Whether faults may happen inside.
     #[serde(default = "yes")]
     pub asc: bool,
+    /// Whether it is a replicated service. The loader adds a Paxos server and a gateway for each member.
+    #[serde(default)]
+    pub replicated: bool,
 }
 
 impl Kind {

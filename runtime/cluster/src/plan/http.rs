@@ -22,13 +22,13 @@ pub struct HttpPort {
 impl Plan {
     /// Checks `[http]` against the programs.
     pub fn check_http(&self) -> Result<(), Failed> {
-        let http = self.additions.http.as_ref();
+        let http = self.config.http.as_ref();
         http.map_or(Ok(()), |http| self.served_kind(http).map(drop))
     }
 
     /// The HTTP port of a node, if it has one.
     pub fn http_port(&self, node: usize) -> Result<Option<HttpPort>, Failed> {
-        let Some(http) = &self.additions.http else {
+        let Some(http) = &self.config.http else {
             return Ok(None);
         };
         let served = self.served_kind(http)?;

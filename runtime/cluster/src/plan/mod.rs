@@ -13,7 +13,7 @@ use crate::obstacles::{persist, try_bind};
 use nix::errno::Errno;
 use pasc_console::exit::Failed;
 use pasc_core::settings::Settings;
-use pasc_host::cluster_file::{Additions, Config};
+use pasc_host::cluster_file::Config;
 use pasc_host::compact::Origin;
 use pasc_host::config::{Kind, check_socket};
 use pasc_host::members::{Member, Members, numbered};
@@ -32,8 +32,6 @@ pub struct Plan {
     path: PathBuf,
     /// The content of the file.
     pub config: Config,
-    /// Its keys that are newer than [`Config`].
-    pub additions: Additions,
     /// The program of each kind of process.
     pub programs: Vec<Program>,
     /// The processes and their nodes.
@@ -57,7 +55,6 @@ impl Plan {
         Ok(Plan {
             path,
             config,
-            additions: Additions::default(),
             programs,
             members,
             secrets: Vec::new(),
@@ -99,10 +96,9 @@ impl Plan {
             .collect::<Result<Vec<_>, _>>()
             .map_err(io::Error::other)?;
         let config = toml::to_string(&self.config).map_err(io::Error::other)?;
-        let additions = toml::to_string(&self.additions).map_err(io::Error::other)?;
         let mut bytes = postcard::to_stdvec(&(
             self.path.as_os_str(),
-            [config, additions],
+            config,
             programs,
             &self.secrets,
             &self.derived,
@@ -118,9 +114,9 @@ impl Plan {
         if crc32fast::hash(bytes) != u32::from_le_bytes(*crc) {
             return None;
         }
-        let (path, [config, additions], programs, secrets, derived): (
+        let (path, config, programs, secrets, derived): (
             std::ffi::OsString,
-            [&str; 2],
+            &str,
             Vec<&[u8]>,
             _,
             _,
@@ -134,7 +130,6 @@ impl Plan {
             programs.collect::<Option<_>>()?,
         );
         Some(Plan {
-            additions: toml::from_str(additions).ok()?,
             secrets,
             derived,
             ..plan.ok()?

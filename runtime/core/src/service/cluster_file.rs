@@ -2,7 +2,7 @@
 
 use crate::service::addresses::{gateway_of, server_of};
 use crate::service::module;
-use pasc_host::cluster_file::schema::REPLICATED;
+use pasc_host::cluster_file::REPLICATED;
 use toml::{Table, Value, toml};
 
 /// With the member's number and `-gateway`, a name must still be an address.

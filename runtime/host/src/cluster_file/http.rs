@@ -9,7 +9,6 @@ use serde::{Deserialize, Serialize};
 /// node.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
-#[non_exhaustive]
 pub struct Http {
     /// Address and port; `{n}` stands for the number of the member.
     pub listen: String,

@@ -9,7 +9,7 @@ use std::ops::RangeInclusive;
 /// The most processes and clients of a cluster.
 pub const MAX_ENDPOINTS: usize = 1000;
 /// The most planned faults of a kind; each is kept from the start of a run.
-pub(super) const MAX_FAULTS: u64 = 100_000;
+const MAX_FAULTS: u64 = 100_000;
 /// The most operations of a run; the history keeps each until the end.
 pub const MOST_OPERATIONS: u64 = 1_000_000;
 /// The most keys; each is read at the end.
@@ -24,7 +24,11 @@ impl Config {
             return Err("a cluster has at least one [[process]]".to_owned());
         }
         self.check_numbers()?;
+        self.check_faults()?;
         self.check_tls()?;
+        if let Some(http) = &self.http {
+            http.check(self).map_err(|why| format!("[http]: {why}"))?;
+        }
         let total: usize = self.process.iter().map(|kind| kind.numbers().len()).sum();
         if total > MAX_ENDPOINTS {
             return Err(format!(
@@ -36,6 +40,22 @@ impl Config {
             Some(kind) => Err(format!("two [[process]] have the name `{}`", kind.name)),
             None => Ok(()),
         }
+    }
+
+    fn check_faults(&self) -> Result<(), String> {
+        for (key, params) in [
+            ("stale_params", &self.faults.stale_params),
+            ("changed_params", &self.faults.changed_params),
+        ] {
+            let is_unknown = |name: &&String| self.process.iter().all(|kind| kind.name != **name);
+            if let Some(name) = params.keys().find(is_unknown) {
+                return Err(format!("`faults.{key}`: there is no process `{name}`"));
+            }
+        }
+        if self.faults.drain_until_equal.is_some() && !self.faults.drain {
+            return Err("`faults.drain_until_equal` needs `faults.drain = true`".to_owned());
+        }
+        Ok(())
     }
 
     fn check_numbers(&self) -> Result<(), String> {
@@ -75,6 +95,18 @@ impl Config {
             ("faults.asc", &faults.asc),
             ("faults.corrupt", &faults.corrupt),
             ("faults.disk", &faults.disk),
+            ("faults.power_cuts", &faults.power_cuts),
+            ("faults.damaged_disks", &faults.damaged_disks),
+            ("faults.restarts", &faults.restarts),
+            ("faults.disk_errors", &faults.disk_errors),
+            ("faults.full_disks", &faults.full_disks),
+            ("faults.memory_shortages", &faults.memory_shortages),
+            ("faults.interruptions", &faults.interruptions),
+            ("faults.stale_files", &faults.stale_files),
+            ("faults.replacements", &faults.replacements),
+            ("faults.leaves", &faults.leaves),
+            ("faults.removals", &faults.removals),
+            ("faults.param_changes", &faults.param_changes),
         ];
         for (name, count) in planned.into_iter().chain(faults.of_nodes()) {
             must_be_in(name, count.ends()[1].into(), 0..=MAX_FAULTS)?;

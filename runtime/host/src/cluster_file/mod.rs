@@ -1,19 +1,17 @@
-//! A whole cluster file as it is written. `docs/reference/cluster-files.md` explains each key.
+//! A whole cluster file as it is written. `docs/reference/cluster-files.md` explains each key, and a test compares the two.
 //!
 //! Real nodes use only some tables, but they parse all of them, so that one file serves every command.
 
-mod additions;
 mod clients;
+mod faults;
 mod http;
-mod joined;
 mod limits;
 pub mod merge;
 mod range;
-pub mod schema;
 mod tls;
 
-pub use additions::{Additions, DiskFaults};
 pub use clients::{Ask, Busy, Clients, Meaning, Operation, Redirect, Reply, Suspect};
+pub use faults::{Cut, Faults};
 pub use http::Http;
 pub use limits::{MAX_ENDPOINTS, MOST_OPERATIONS};
 pub use range::Range;
@@ -25,12 +23,28 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use toml::Value as Toml;
 
+// The loader needs these keys before a file is complete enough to be parsed.
+pub const EXTENDS: &str = "extends";
+pub const OPTIMISE: &str = "optimise";
+pub const DIRECTORY_PER_FILE: &str = "directory_per_file";
+pub const REPLICATED: &str = "replicated";
+
 /// A cluster.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Config {
     /// What it is called.
     pub name: String,
+    /// The file that this one is merged over. The loader removes this key before it parses the result.
+    pub extends: Option<String>,
+    /// Whether the compiler optimises the programs; it does by default.
+    pub optimise: Option<bool>,
+    /// Whether the default data directory is named after the file.
+    #[serde(default)]
+    pub directory_per_file: bool,
+    /// Whether to go back to an earlier program even if that discards data.
+    #[serde(default)]
+    pub force_rollback: bool,
     /// The kinds of processes.
     pub process: Vec<Kind>,
     /// Where nodes listen and keep their files. The simulator needs neither.
@@ -41,6 +55,8 @@ pub struct Config {
     /// Ports for clients. The simulator leaves them out.
     #[serde(default)]
     pub port: Vec<Port>,
+    /// The HTTP port of a replicated program. The simulator leaves it out.
+    pub http: Option<Http>,
     /// Links between nodes.
     #[serde(default)]
     pub network: Network,
@@ -67,26 +83,21 @@ pub struct Config {
     pub model: Model,
 }
 
-/// Reads the table of a cluster file that has no [`Additions`]. The error is a sentence.
+/// Reads the table of a cluster file. The error is a sentence.
 pub fn parse(table: toml::Table) -> Result<Config, String> {
+    let sentence = |error: toml::de::Error| error.to_string().trim_end().replace('\n', " ");
     table.try_into().map_err(sentence)
 }
 
-/// Reads the table of a cluster file, with its [`Additions`]. The error is a sentence.
-///
-/// It refuses the keys that only the `pasc` command can act on, such as `extends` and `replicated`.
-pub fn parse_all(table: toml::Table) -> Result<(Config, Additions), String> {
-    let (config, additions, loader) = schema::parse(table)?;
-    match loader.first() {
-        Some(key) => Err(format!(
-            "unknown field `{key}`; only the `pasc` command supports it"
-        )),
-        None => Ok((config, additions)),
+/// The keys of a top-level table whose values are paths, or tables of paths.
+pub fn path_keys(table: &str) -> &'static [&'static str] {
+    match table {
+        "process" => &["program", "secrets"],
+        "nodes" => &["directory"],
+        "tls" | "port" => &Tls::PATHS,
+        "http" => &Http::PATHS,
+        _ => &[],
     }
-}
-
-fn sentence(error: toml::de::Error) -> String {
-    error.to_string().trim_end().replace('\n', " ")
 }
 
 /// Links between nodes.
@@ -152,132 +163,6 @@ pub struct Clocks {
     pub drift_ppm: u32,
     /// Rates of single nodes.
     pub rate: BTreeMap<String, f64>,
-}
-
-/// What goes wrong.
-#[derive(Clone, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields, default)]
-pub struct Faults {
-    /// Crashes of nodes.
-    pub crashes: Range<u32>,
-    /// Partitions.
-    pub partitions: Range<u32>,
-    /// How many of these meet the leader at least.
-    pub leader: Range<u32>,
-    /// Faults inside of processes.
-    pub asc: Range<u32>,
-    /// The kinds that they happen in.
-    pub asc_in: Option<Vec<String>>,
-    /// Changed words of a state.
-    pub corrupt: Range<u32>,
-    /// The kinds that they happen in.
-    pub corrupt_in: Vec<String>,
-    /// Writes and syncs that fail.
-    pub disk: Range<u32>,
-    /// All have begun by then.
-    pub within: Span,
-    /// How long a node stays down.
-    pub down: Range<Span>,
-    /// How long a partition lasts.
-    pub cut: Range<Span>,
-    /// How long a process that trapped stays down.
-    pub restart: Range<Span>,
-    /// How many nodes may be down at a time.
-    pub at_most_down: Option<u32>,
-    /// The nodes that may crash or be cut off.
-    pub nodes: Option<Vec<String>>,
-    /// How partitions cut.
-    pub shapes: Vec<Cut>,
-    /// Paused nodes.
-    pub pauses: Range<u32>,
-    /// Periods of slow syncs.
-    pub slow_disks: Range<u32>,
-    /// Periods in which no sync finishes.
-    pub hung_disks: Range<u32>,
-    /// Lasting one-way partitions between servers.
-    pub one_way: Range<u32>,
-    /// Restarts with an empty disk.
-    pub lost_disks: Range<u32>,
-    /// Restarts from an old copy of the disk.
-    pub stale_disks: Range<u32>,
-    /// Backups, each followed by a restore of the node or of all nodes.
-    pub restores: Range<u32>,
-    /// Steps of a wall clock.
-    pub clock_steps: Range<u32>,
-    /// How long an outage lasts.
-    pub lasts: Range<Span>,
-    /// The extra time that a slow sync takes.
-    pub slow_sync: Range<Span>,
-    /// How old the backup of a stale disk is.
-    pub backup_age: Range<Span>,
-    /// How far a wall clock is off after a step.
-    pub clock_error: Range<Span>,
-}
-
-impl Faults {
-    /// The faults that affect whole nodes, with their keys.
-    pub fn of_nodes(&self) -> [(&'static str, &Range<u32>); 8] {
-        [
-            ("faults.pauses", &self.pauses),
-            ("faults.slow_disks", &self.slow_disks),
-            ("faults.hung_disks", &self.hung_disks),
-            ("faults.one_way", &self.one_way),
-            ("faults.lost_disks", &self.lost_disks),
-            ("faults.stale_disks", &self.stale_disks),
-            ("faults.restores", &self.restores),
-            ("faults.clock_steps", &self.clock_steps),
-        ]
-    }
-}
-
-/// How a partition cuts.
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "lowercase")]
-pub enum Cut {
-    /// A node from all others.
-    Isolate,
-    /// What a node sends is lost.
-    Mute,
-    /// What a node is sent is lost.
-    Deafen,
-    /// All nodes, clients' too, into two sides.
-    Split,
-    /// One link.
-    Link,
-}
-
-impl Default for Faults {
-    fn default() -> Faults {
-        Faults {
-            crashes: Range::One(0),
-            partitions: Range::One(0),
-            leader: Range::One(0),
-            asc: Range::One(0),
-            asc_in: None,
-            corrupt: Range::One(0),
-            corrupt_in: Vec::new(),
-            disk: Range::One(0),
-            within: Span(20_000_000),
-            down: Range::Between([Span(50_000), Span(3_000_000)]),
-            cut: Range::Between([Span(100_000), Span(4_000_000)]),
-            restart: Range::Between([Span(20_000), Span(500_000)]),
-            at_most_down: None,
-            nodes: None,
-            shapes: vec![Cut::Isolate, Cut::Mute, Cut::Deafen, Cut::Split, Cut::Link],
-            pauses: Range::One(0),
-            slow_disks: Range::One(0),
-            hung_disks: Range::One(0),
-            one_way: Range::One(0),
-            lost_disks: Range::One(0),
-            stale_disks: Range::One(0),
-            restores: Range::One(0),
-            clock_steps: Range::One(0),
-            lasts: Range::Between([Span(1_000_000), Span(30_000_000)]),
-            slow_sync: Range::Between([Span(50_000), Span(1_000_000)]),
-            backup_age: Range::Between([Span(1_000_000), Span(5_000_000)]),
-            clock_error: Range::Between([Span(1_000_000), Span(600_000_000)]),
-        }
-    }
 }
 
 /// What must hold.

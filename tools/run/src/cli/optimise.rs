@@ -2,7 +2,7 @@
 
 use crate::load::Build;
 use clap::Args;
-use pasc_host::cluster_file::schema;
+use pasc_host::cluster_file::OPTIMISE;
 
 #[derive(Args, PartialEq, Clone, Copy, Default)]
 pub struct OptimiseArgs {
@@ -21,9 +21,7 @@ impl OptimiseArgs {
 
     /// The values of `--set`, followed by the setting of a cluster file that this option stands for.
     pub fn settings(self, set: &[String]) -> Vec<String> {
-        let own = self
-            .no_optimise
-            .then(|| format!("{}=false", schema::OPTIMISE));
+        let own = self.no_optimise.then(|| format!("{OPTIMISE}=false"));
         set.iter().cloned().chain(own).collect()
     }
 }

@@ -188,8 +188,6 @@ pub(crate) struct InputOf {
 pub struct Cluster {
     /// As it is written.
     pub config: Config,
-    /// The keys that are newer than [`Config`].
-    pub additions: pasc_host::cluster_file::Additions,
     /// The kinds.
     pub kinds: Vec<KindOf>,
     /// The processes.

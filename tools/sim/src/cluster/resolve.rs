@@ -8,7 +8,6 @@ use super::{
 use crate::config::{Config, Kind, Sessions, Suspect};
 use crate::service::Service;
 use pasc_core::service::addresses::replica_of_server;
-use pasc_host::cluster_file::Additions;
 use pasc_host::members::{self, Members, check_address, numbered};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
@@ -18,11 +17,6 @@ use pasc_vm::verify::Verified;
 use std::collections::BTreeMap;
 
 impl Cluster {
-    /// Takes the programs of the kinds, in their order. The error is a sentence.
-    pub fn new(config: Config, programs: Vec<Program>) -> Result<Cluster, String> {
-        Cluster::with_additions(config, Additions::default(), programs)
-    }
-
     /// Makes it the cluster of a service, whose leader is the Paxos server that proposes. The error is a sentence.
     pub fn serve(&mut self, service: Service) -> Result<(), String> {
         let is_server =
@@ -40,12 +34,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Like [`Cluster::new`], with the newer keys of the file.
-    pub fn with_additions(
-        config: Config,
-        additions: Additions,
-        programs: Vec<Program>,
-    ) -> Result<Cluster, String> {
+    /// Takes the programs of the kinds, in their order. The error is a sentence.
+    pub fn new(config: Config, programs: Vec<Program>) -> Result<Cluster, String> {
         let mut cluster = Cluster {
             kinds: Vec::new(),
             members: Vec::new(),
@@ -66,7 +56,6 @@ impl Cluster {
             inputs: Vec::new(),
             directory: BTreeMap::new(),
             config: config.clone(),
-            additions,
         };
         config.check()?;
         if config.process.len() != programs.len() {
@@ -350,7 +339,7 @@ impl Cluster {
     }
 
     fn find_names(&mut self) -> Result<(), String> {
-        if let Some(written) = &self.additions.faults.drain_until_equal {
+        if let Some(written) = &self.config.faults.drain_until_equal {
             let found = self.find_drained(written);
             self.drained = Some(found.map_err(|why| format!("`faults.drain_until_equal`: {why}"))?);
         }

@@ -59,7 +59,7 @@ impl Story {
 
 impl Author<'_> {
     fn of_cluster_file(&mut self) -> Story {
-        let (cluster, faults) = (self.cluster, &self.cluster.additions.faults);
+        let (cluster, faults) = (self.cluster, &self.cluster.config.faults);
         let counts = [
             (Topic::PowerCuts, faults.power_cuts),
             (Topic::DamagedDisks, faults.damaged_disks),

@@ -126,7 +126,7 @@ impl<'c> World<'c> {
                 kind.numbers = numbers;
                 kind.params.extend(
                     self.cluster
-                        .additions
+                        .config
                         .faults
                         .stale_params
                         .get(&kind.name)
@@ -140,7 +140,7 @@ impl<'c> World<'c> {
 
     /// The processes of the cluster file, with `faults.changed_params`.
     fn changed_kinds(&self) -> Vec<pasc_host::config::Kind> {
-        let changed = &self.cluster.additions.faults.changed_params;
+        let changed = &self.cluster.config.faults.changed_params;
         let mut kinds = self.cluster.config.process.clone();
         for kind in &mut kinds {
             let params = changed.get(&kind.name).cloned();

@@ -96,7 +96,7 @@ impl World<'_> {
         }
         self.nodes[node].is_impaired = is_on;
         self.inject(node, Fault::Outage { is_on });
-        if kind == Outage::Pause && self.cluster.additions.faults.slow_handlers {
+        if kind == Outage::Pause && self.cluster.config.faults.slow_handlers {
             for other in (0..self.nodes.len()).filter(|other| *other != node) {
                 let event = Event::Busy {
                     node: other as u16,

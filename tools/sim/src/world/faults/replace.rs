@@ -82,7 +82,7 @@ struct Round {
 impl Replacements {
     pub(super) fn draw(cluster: &Cluster, seed: u64) -> Replacements {
         let mut random = Random::new(seed, PURPOSE);
-        let faults = &cluster.additions.faults;
+        let faults = &cluster.config.faults;
         let mut tasks = vec![Task::Replace; faults.replacements.draw(&mut random) as usize];
         let mut chance = Random::new(seed, TASK_PURPOSE);
         for (task, count) in [
@@ -392,7 +392,7 @@ impl World<'_> {
 
     /// Only a round that destroys a member's disk needs to stop the clients.
     fn is_draining(&self, task: Task) -> bool {
-        self.cluster.additions.faults.drain && matches!(task, Task::Replace | Task::Remove)
+        self.cluster.config.faults.drain && matches!(task, Task::Replace | Task::Remove)
     }
 
     fn drain(&mut self, task: Task, is_on: bool) {
