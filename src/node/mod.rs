@@ -21,11 +21,12 @@ use crate::load::cluster;
 use clap::Args;
 use derived::Derived;
 use logging::LogForm;
-use pasc_cluster::{Plan, check_is_protected, restart, supervise_with};
+use pasc_cluster::{Plan, check_is_protected, restart, supervise};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::quoted;
+use pasc_core::settings::Resident;
 use pasc_host::config::Kind;
-use pasc_node::{Resident, trace_file};
+use pasc_node::trace_file;
 use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_run::cli::process::run_command;
 use std::io::Read;
@@ -126,15 +127,15 @@ fn run(plan: Plan, node: usize, args: &NodeArgs) -> Result<Code, Failed> {
         }
     }
     let http = plan.http_port(node)?;
-    let (mut setup, mut extras) = plan.setup(node, residents, args.metrics.as_deref())?;
+    let mut setup = plan.setup(node, residents, args.metrics.as_deref())?;
     if !args.insecure {
-        check_is_protected(&setup, &extras)?;
+        check_is_protected(&setup)?;
         http.iter().try_for_each(|it| it.check_is_protected())?;
     }
     setup.record = args.record.clone();
-    extras.restarts = restarts;
-    extras.commit = option_env!("PASC_BUILT_FROM");
-    supervise_with(setup, extras, http)
+    setup.restarts = restarts;
+    setup.commit = option_env!("PASC_BUILT_FROM");
+    supervise(setup, http)
 }
 
 fn log_replay_command(kind: &Kind, Resident { origin, .. }: &Resident, directory: &Path) {

@@ -164,8 +164,8 @@ fn export(args: &ExportArgs) -> Result<(), Failed> {
         }
         true => Source::running(&plan, node)?,
         false => {
-            let processes = pasc_backup::load(&plan, &state)?.pop();
-            Source::stopped(&plan, node, processes.unwrap_or_default())?
+            let processes = pasc_backup::load(&plan, &state)?;
+            Source::stopped(&plan, node, processes)?
         }
     };
     let report = match (&args.to, &directories) {

@@ -4,17 +4,16 @@ use crate::environment::{Environment, Place, ThisMachine};
 use crate::load::{kinds_on, load_part, load_with_loss};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
+use pasc_core::recovery::saved_node;
 use pasc_core::storage::directory::{has_state, own_files};
 use pasc_core::system::{File, System};
 use pasc_host::disk::{Append, Disk};
 use pasc_host::log::{MARK, Unusable};
 use pasc_host::verify::verify;
 use pasc_node::backup::format::{self, Item, Part};
-use pasc_node::backup::saved_node;
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io::{self, BufReader, ErrorKind, Read, Seek, SeekFrom};
-use std::panic::{RefUnwindSafe, UnwindSafe};
 use std::path::{Path, PathBuf};
 use std::rc::Rc;
 use std::sync::Arc;
@@ -39,10 +38,6 @@ pub struct Saved {
     /// The machine that has the files.
     pub(crate) system: Arc<dyn System>,
 }
-
-// These are part of the released API. The compiler cannot infer them through the core's traits.
-impl UnwindSafe for Saved {}
-impl RefUnwindSafe for Saved {}
 
 impl Archive {
     /// Reads a file once from end to end, or opens the files of a directory.

@@ -39,16 +39,14 @@ pub(crate) fn is_subset(some: &BTreeMap<String, String>, all: &BTreeMap<String, 
     some.values().all(|kind| all.values().any(|it| it == kind))
 }
 
-/// Loads each node of a backup file, or the node of a directory, under its own addresses.
-pub fn load(plan: &Plan, path: &Path) -> Result<Vec<pasc_node::Offline>, Failed> {
-    let archive = Archive::open(plan, path)?;
-    let loaded = archive
-        .parts
-        .iter()
-        .map(|saved| load_part(plan, saved).map(Into::into));
-    loaded
-        .collect::<Result<_, _>>()
-        .map_err(|error| archive.error(error))
+/// Loads the node of a data directory under its own addresses.
+pub fn load(plan: &Plan, directory: &Path) -> Result<Offline, Failed> {
+    let archive = Archive::open(plan, directory)?;
+    let loaded = match archive.parts.last() {
+        Some(saved) => load_part(plan, saved),
+        None => Ok(Offline::empty(&pasc_node::offline_system())),
+    };
+    loaded.map_err(|error| archive.error(error))
 }
 
 /// Loads one node of a backup as a restore would, and asks its processes for their figures.

@@ -8,7 +8,6 @@ use pasc_console::exit::{Code, Failed};
 use pasc_core::recovery::{Error, Offline};
 use pasc_core::settings::Resident;
 use pasc_core::system::System;
-use pasc_node::core_residents;
 use pasc_vm::Program;
 use std::sync::Arc;
 
@@ -37,7 +36,7 @@ impl Setting {
         system: &Arc<dyn System>,
         seeds: &Seeds,
     ) -> Setting {
-        let mut residents = core_residents(&plan.residents(node));
+        let mut residents = plan.residents(node);
         for (resident, [first, second, third]) in residents.iter_mut().zip(&seeds.0) {
             let options = &mut resident.origin.options;
             options.hash_key = [*first, *second];

@@ -13,9 +13,8 @@ pub mod remote;
 pub mod restart;
 mod supervise;
 
-pub use plan::{Plan, check_is_local, check_is_protected};
-pub use supervise::supervise;
-pub use {
-    plan::{HttpPort, check_exposed, check_http_is_local, check_writable},
-    supervise::supervise_with,
+pub use plan::{
+    HttpPort, Plan, check_exposed, check_http_is_local, check_is_local, check_is_protected,
+    check_writable,
 };
+pub use supervise::supervise;

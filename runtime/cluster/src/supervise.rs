@@ -7,39 +7,31 @@ use crate::obstacles::{PORT_ADVICE, persist, wait_for_address};
 use crate::plan::HttpPort;
 use crate::restart::{self, Cause};
 use pasc_console::exit::{Code, Failed};
+use pasc_core::error::Failed as NodeFailed;
 use pasc_host::log_marks::CORRUPTION;
 use pasc_node::memory::{self, Policy};
-use pasc_node::{Ended, Extras, Node, Setup};
+use pasc_node::{Ended, Node, Setup};
 use std::io::ErrorKind;
 
-/// Starts a node and serves. Call [`restart::prepare`] first.
-pub fn supervise(setup: Setup, extras: Extras) -> Result<Code, Failed> {
-    supervise_with(setup, extras, None)
-}
-
-/// The same, with an HTTP server beside the node.
-pub fn supervise_with(
-    setup: Setup,
-    extras: Extras,
-    http: Option<HttpPort>,
-) -> Result<Code, Failed> {
+/// Starts a node, and its HTTP server if it has one, and serves. Call [`restart::prepare`] first.
+pub fn supervise(setup: Setup, http: Option<HttpPort>) -> Result<Code, Failed> {
     let ports = setup.ports.iter().map(|port| port.listen);
     let ports = ports.chain(http.as_ref().map(|http| http.settings.listen));
-    for address in ports.chain([setup.listen]).chain(extras.metrics) {
+    for address in ports.chain([setup.listen]).chain(setup.metrics) {
         wait_for_address(address, restart::has_restarted());
     }
     // A running node keeps its old certificates and tokens while their files have a mistake. So that must not end a restart either.
     if restart::has_restarted() {
         persist(|| {
             let tls = http.as_ref().and_then(|it| it.tls.as_ref());
-            pasc_node::check_tls_loads(&setup.name, &extras, tls)?;
+            pasc_node::check_tls_loads(&setup, tls)?;
             http.iter().try_for_each(|it| it.settings.check_tokens())
         });
     }
-    let directory = setup.directory.clone();
+    let directory = setup.settings.directory.clone();
     let is_new = !directory.exists();
     restart::watch_threads(&setup)?;
-    let mut node = match Policy::Abort.apply(|| Node::start_with(setup, extras)) {
+    let mut node = match Policy::Abort.apply(|| Node::start(setup)) {
         Err(error) if memory::refusals() > 0 => return Err(Failed::io(error)),
         Err(error) if error.is_corruption() => {
             log::error!("{CORRUPTION}: {error}");
@@ -106,12 +98,12 @@ fn serve_http(node: &mut Node, HttpPort { mut settings, tls }: HttpPort) -> Resu
     Ok(())
 }
 
-fn failed(failed: pasc_node::Failed) -> Failed {
+fn failed(failed: NodeFailed) -> Failed {
     match &failed {
-        pasc_node::Failed::Setup(text) => Failed::usage(text),
-        pasc_node::Failed::Network(_, error) if error.kind() == ErrorKind::AddrInUse => {
+        NodeFailed::Setup(text) => Failed::usage(text),
+        NodeFailed::Network(_, error) if error.kind() == ErrorKind::AddrInUse => {
             Failed::io(format!("{failed}. {PORT_ADVICE}"))
         }
-        _ => Failed::io(failed),
+        _ => Failed::io(pasc_node::explain(&failed)),
     }
 }

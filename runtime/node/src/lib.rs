@@ -43,7 +43,6 @@ mod tally;
 mod tls;
 pub mod watchdog;
 
-pub use backup::{Lineage, Offline};
 pub use caller::Caller;
 pub use cgroup::NODES_VARIABLE;
 pub use claims::Claim;
@@ -52,8 +51,7 @@ pub use directory::{
     create_directory, delete_state, has_state, own_files, replace_file, set_state_aside,
 };
 pub use endpoint::Endpoint;
-pub use error::Failed;
-pub use error::is_descriptor_lost;
+pub use error::{explain, is_descriptor_lost};
 pub use hardware::RECENT_FAULTS;
 pub use net::Channel;
 pub use net::listen;
@@ -61,18 +59,13 @@ pub use node::{CallReceipt, FrontHealth, Inlet};
 pub use node::{Ended, Node, Pulse, Stopper};
 pub use peers::check_answer;
 pub use recorder::trace_file;
-pub use setup::{
-    ClientCertificates, Extras, Level, NodeTls, Peer, Port, PortExtras, PortTls, Report, Resident,
-    Restarts, Scrubbing, Setup, TlsFiles,
-};
+pub use setup::{NodeTls, Port, PortTls, Report, Restarts, Setup, TlsFiles};
+pub use system::{offline as offline_system, stopped as stopped_system};
 pub use tally::Tally;
 #[cfg(feature = "tls")]
 pub use tls::{Certificate, Role, read_certificates};
 #[cfg(feature = "tls")]
 pub use tls::{ClientChain, ServerTls, check_tls, check_tls_loads};
-pub use {
-    setup::core_residents, system::offline as offline_system, system::stopped as stopped_system,
-};
 
 /// Whether the compiler optimised this crate. The `pasc` crate cannot ask about itself, because even a release build leaves it unoptimised.
 pub const IS_OPTIMISED: bool = !cfg!(pasc_unoptimised);

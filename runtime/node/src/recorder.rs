@@ -1,9 +1,9 @@
 //! Writes what processes are given, so that `pasc run` can repeat it.
 
 use crate::directory::files;
-use crate::setup::Resident;
 use pasc_core::error::Failed;
 use pasc_core::processes::Processes;
+use pasc_core::settings::Resident;
 use pasc_core::system::File;
 use pasc_host::compact::snapshot_name;
 use pasc_traces::{Record, frames};

@@ -127,10 +127,10 @@ impl<'a> Replacement<'a> {
         if !is_running {
             self.check_state(&plan)?;
         }
-        let (setup, mut extras) = plan.checked_setup(node, own.metrics.as_deref())?;
+        let mut setup = plan.checked_setup(node, own.metrics.as_deref())?;
         // ZooKeeper will free its own ports, but these are not among them.
         let node_port = self.zoo_cfg.id().is_none().then_some(setup.listen);
-        let metrics = self.args.metrics.as_ref().and(extras.metrics);
+        let metrics = self.args.metrics.as_ref().and(setup.metrics);
         for (address, option) in [(node_port, "--node-port"), (metrics, "--metrics")] {
             if let Some(address) =
                 address.filter(|it| !is_running && TcpListener::bind(it).is_err())
@@ -140,14 +140,14 @@ impl<'a> Replacement<'a> {
                 )));
             }
         }
-        extras.tls.take_if(|_| skips_node_certificate);
-        warn(&pasc_node::check_tls(&setup.name, &extras).map_err(Failed::usage)?);
+        setup.tls.take_if(|_| skips_node_certificate);
+        warn(&pasc_node::check_tls(&setup).map_err(Failed::usage)?);
         if !self.is_protected() {
             say(
                 "warning: the start also needs `--insecure` or `--tls DIRECTORY`; add that here too, to check the certificates",
             );
         } else if !own.insecure {
-            check_is_protected(&setup, &extras)?;
+            check_is_protected(&setup)?;
         }
         Ok(())
     }
@@ -206,7 +206,7 @@ impl<'a> Replacement<'a> {
             let mut settings = self.args.set.clone();
             settings.retain(|it| it.starts_with("process.server."));
             let plan = cluster::plan(&self.data.join(FILE), &settings)?;
-            let processes = pasc_backup::load(&plan, &state)?.pop().unwrap_or_default();
+            let processes = pasc_backup::load(&plan, &state)?;
             let report = handover.hand_back(&mut Source::stopped(&plan, 0, processes)?)?;
             report.text.lines().for_each(|line| log::info!("{line}"));
         }

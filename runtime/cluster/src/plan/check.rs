@@ -5,19 +5,16 @@ use crate::obstacles::try_bind;
 use nix::errno::Errno;
 use nix::unistd::{AccessFlags, access};
 use pasc_console::exit::Failed;
+use pasc_core::recovery::Offline;
 use pasc_host::members::numbered;
-use pasc_node::{Extras, Offline, Setup};
+use pasc_node::{Setup, offline_system};
 use std::net::SocketAddr;
 use std::path::Path;
 
 impl Plan {
     /// Like [`Plan::setup`], but fails where a start would wait or fail. A port may be in use, because the server that the node
     /// will replace can still be running.
-    pub fn checked_setup(
-        mut self,
-        node: usize,
-        metrics: Option<&str>,
-    ) -> Result<(Setup, Extras), Failed> {
+    pub fn checked_setup(mut self, node: usize, metrics: Option<&str>) -> Result<Setup, Failed> {
         let places = (0..self.members.nodes.len()).map(|node| self.place(node));
         let mut names = places.collect::<Result<Vec<_>, _>>()?;
         for (member, kind) in self.on(node) {
@@ -36,15 +33,16 @@ impl Plan {
             found.push(address);
         }
         let residents = self.residents(node);
-        Offline::start(&residents).map_err(|error| Failed::usage(error.to_string()))?;
+        Offline::start(&offline_system(), &residents)
+            .map_err(|error| Failed::usage(error.to_string()))?;
         self.waits_for_names = false;
-        let (setup, extras) = self.setup(node, residents, metrics)?;
+        let setup = self.setup(node, residents, metrics)?;
         let ports = setup.ports.iter().map(|port| port.listen);
         check_addresses(&Vec::from_iter(
-            ports.chain([setup.listen]).chain(extras.metrics),
+            ports.chain([setup.listen]).chain(setup.metrics),
         ))?;
-        check_writable(&setup.directory)?;
-        Ok((setup, extras))
+        check_writable(&setup.settings.directory)?;
+        Ok(setup)
     }
 }
 

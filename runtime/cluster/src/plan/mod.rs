@@ -12,12 +12,13 @@ pub use tls::{check_is_local, check_is_protected};
 use crate::obstacles::{persist, try_bind};
 use nix::errno::Errno;
 use pasc_console::exit::Failed;
-use pasc_core::settings::Settings;
+use pasc_core::settings::{Resident, Settings};
+use pasc_core::system::Level;
 use pasc_host::cluster_file::Config;
 use pasc_host::compact::Origin;
 use pasc_host::config::{Kind, check_socket};
 use pasc_host::members::{Member, Members, numbered};
-use pasc_node::{Extras, Level, Peer, Port, Resident, Setup};
+use pasc_node::{Port, Restarts, Setup};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -26,6 +27,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::io;
 use std::net::{SocketAddr, ToSocketAddrs};
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// A cluster file with its programs and processes.
 pub struct Plan {
@@ -211,16 +213,17 @@ impl Plan {
         Path::new(directory).components().collect()
     }
 
-    fn ports(&self, node: usize, extras: &mut Extras) -> Result<Vec<Port>, Failed> {
+    fn ports(&self, node: usize) -> Result<Vec<Port>, Failed> {
         let mut ports = Vec::new();
         for port in &self.config.port {
             for (process, (member, kind)) in self.on(node).enumerate() {
                 if kind.name == port.process {
-                    let listen = self.resolve_own(&numbered(&port.listen, member.number))?;
-                    let extras = extras.ports.entry(ports.len()).or_default();
-                    extras.name = port.name.clone();
-                    extras.tls = self.port_tls(node, port);
-                    ports.push(Port { listen, process });
+                    ports.push(Port {
+                        listen: self.resolve_own(&numbered(&port.listen, member.number))?,
+                        process,
+                        name: port.name.clone(),
+                        tls: self.port_tls(node, port),
+                    });
                 }
             }
         }
@@ -257,55 +260,37 @@ impl Plan {
         node: usize,
         residents: Vec<Resident>,
         metrics: Option<&str>,
-    ) -> Result<(Setup, Extras), Failed> {
-        let settings = Settings::of(
-            &self.config,
-            &self.members,
-            &Vec::from_iter(&self.programs),
-            node,
-        );
-        let mut extras = Extras::default();
-        extras.scrubbing = (&self.config.nodes).into();
-        extras.cluster = settings.cluster;
-        extras.metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
-        extras.tls = self.node_tls(node)?;
-        extras.bootstrap = settings.bootstrap;
-        extras.has_addresses = settings.has_addresses;
-        extras.deferring = settings.deferring;
-        extras.heals = settings.heals;
-        extras.options = settings.options;
-        let mut peers = Vec::new();
-        for (other, peer) in (0..).filter(|other| *other != node).zip(settings.peers) {
-            let (name, processes) = (peer.name, peer.processes);
-            let place = self.place(other)?;
-            let listen = place.parse().unwrap_or_else(|_| {
-                extras.hosts.insert(name.clone(), place);
-                SocketAddr::from(([0; 4], 0))
-            });
-            if !peer.has_disk {
-                extras.diskless.push(name.clone());
-            }
-            peers.push(Peer {
-                name,
-                listen,
-                processes,
-            });
-        }
-        let setup = Setup {
-            name: settings.node,
-            listen: self.listen_address(node)?,
-            directory: settings.directory,
+    ) -> Result<Setup, Failed> {
+        let metrics = metrics.map(|at| self.resolve_own(at)).transpose()?;
+        let tls = self.node_tls(node)?;
+        let others = (0..self.members.nodes.len()).filter(|other| *other != node);
+        let peer_places = others
+            .map(|other| self.place(other))
+            .collect::<Result<_, _>>()?;
+        let listen = self.listen_address(node)?;
+        let programs = Vec::from_iter(&self.programs);
+        Ok(Setup {
+            settings: Settings {
+                place: listen.to_string(),
+                ..Settings::of(&self.config, &self.members, &programs, node)
+            },
             residents,
-            ports: self.ports(node, &mut extras)?,
-            peers,
+            listen,
+            peer_places,
+            tls,
+            ports: self.ports(node)?,
+            metrics,
+            scrub_memory: Duration::from_micros(self.config.nodes.scrub.0),
+            max_faults: self.config.nodes.max_faults as usize,
+            restarts: Restarts::default(),
+            commit: None,
             record: None,
             report: Box::new(|level, text| match level {
                 Level::Info => log::info!("{text}"),
                 Level::Warning => log::warn!("{text}"),
                 Level::Error => log::error!("{text}"),
             }),
-        };
-        Ok((setup, extras))
+        })
     }
 }
 

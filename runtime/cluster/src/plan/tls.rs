@@ -5,7 +5,7 @@ use crate::names::{ADMIN, AUTHORITY, certificate_file, key_file, node_stem};
 use pasc_console::exit::Failed;
 use pasc_host::cluster_file::Tls;
 use pasc_host::config::{ClientCertificates, Port};
-use pasc_node::{Endpoint, Extras, NodeTls, PortTls, Setup, TlsFiles};
+use pasc_node::{Endpoint, NodeTls, PortTls, Setup, TlsFiles};
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
@@ -110,10 +110,10 @@ impl Plan {
 
 /// Refuses a node that other machines could reach without TLS. Once its node port requires TLS, a plain port for
 /// clients is taken as a choice, and only logged.
-pub fn check_is_protected(setup: &Setup, extras: &Extras) -> Result<(), Failed> {
-    let requires_tls = extras.tls.as_ref().is_some_and(|tls| tls.is_required);
-    for (index, port) in setup.ports.iter().enumerate() {
-        let is_plain = extras.ports.get(&index).is_none_or(|it| it.tls.is_none());
+pub fn check_is_protected(setup: &Setup) -> Result<(), Failed> {
+    let requires_tls = setup.tls.as_ref().is_some_and(|tls| tls.is_required);
+    for port in &setup.ports {
+        let is_plain = port.tls.is_none();
         match check_is_local(port.listen) {
             Err(_) if is_plain && requires_tls => {
                 log::warn!(
@@ -125,7 +125,7 @@ pub fn check_is_protected(setup: &Setup, extras: &Extras) -> Result<(), Failed> 
             _ => {}
         }
     }
-    match (check_is_local(setup.listen), &extras.tls) {
+    match (check_is_local(setup.listen), &setup.tls) {
         _ if requires_tls => Ok(()),
         (Err(_), Some(_)) => Err(Failed::usage(format!(
             "{} can be reached from other machines without TLS while `tls.required` is false; allow it with `--insecure`",

@@ -64,7 +64,6 @@ impl From<Unusable> for Error {
     }
 }
 
-/// For the released interfaces, which return `io::Error`.
 impl From<Error> for io::Error {
     fn from(error: Error) -> io::Error {
         match error {

@@ -3,10 +3,14 @@
 use super::exchange::Exchange;
 use crate::error::Error;
 use crate::program::Program;
+use pasc_core::options::SavedOptions;
 use pasc_core::service::mail;
+use pasc_core::settings::{LOG_BYTES, Resident, Settings};
+use pasc_core::system::Level;
 use pasc_host::config::{Durability, Nodes};
 use pasc_host::guard::{Damaged, Guarded};
-use pasc_node::{CallReceipt, Ended, Extras, Level, Node, Resident, Scrubbing, Setup};
+use pasc_node::{CallReceipt, Ended, Node, Restarts, Setup};
+use std::net::SocketAddr;
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -106,15 +110,37 @@ fn start(program: &Program, directory: &Path) -> Result<Node, Fatal> {
         durability: Durability::Synced,
         anew: false,
     };
+    let defaults = Nodes::default();
+    // An embedded node does not listen.
+    let listen = SocketAddr::from(([127, 0, 0, 1], 0));
     let setup = Setup {
-        // As in a cluster file, so that `pasc restore` can work on the directory.
-        name: "n1".to_owned(),
-        // An embedded node does not listen.
-        listen: ([127, 0, 0, 1], 0).into(),
-        directory: directory.to_owned(),
+        settings: Settings {
+            cluster: String::new(),
+            // As in a cluster file, so that `pasc restore` can work on the directory.
+            node: "n1".to_owned(),
+            place: listen.to_string(),
+            directory: directory.to_owned(),
+            peers: Vec::new(),
+            deferring: Vec::new(),
+            heals: false,
+            bootstrap: false,
+            has_addresses: false,
+            repairs: program.repairs,
+            scrub_files: Duration::from_micros(defaults.scrub_files.0),
+            log_bytes: LOG_BYTES,
+            is_embedded: true,
+            options: SavedOptions::default(),
+        },
         residents: vec![resident(origin), resident(mail)],
+        listen,
+        peer_places: Vec::new(),
+        tls: None,
         ports: Vec::new(),
-        peers: Vec::new(),
+        metrics: None,
+        scrub_memory: Duration::from_micros(defaults.scrub.0),
+        max_faults: defaults.max_faults as usize,
+        restarts: Restarts::default(),
+        commit: None,
         record: None,
         report: Box::new(|level, text| match level {
             Level::Info => log::info!("{text}"),
@@ -122,11 +148,5 @@ fn start(program: &Program, directory: &Path) -> Result<Node, Fatal> {
             Level::Error => log::error!("{text}"),
         }),
     };
-    let nodes = Nodes {
-        repair: program.repairs,
-        ..Nodes::default()
-    };
-    let mut extras = Extras::default();
-    (extras.is_embedded, extras.scrubbing) = (true, Scrubbing::from(&nodes));
-    Ok(Node::start_with(setup, extras)?)
+    Node::start(setup).map_err(|failed| pasc_node::explain(&failed).into())
 }

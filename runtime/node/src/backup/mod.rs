@@ -1,10 +1,8 @@
-//! Backups: how a running node sends its files, and how processes are loaded from them without a node.
+//! Backups: their format, and how a running node sends its files.
 
 pub mod format;
-mod offline;
 mod server;
 
-pub use offline::{Lineage, Offline, saved_node};
 pub(crate) use server::BackupServer;
 pub use server::TARGET;
 pub use server::{IDENTITY_TARGET, write_offer};

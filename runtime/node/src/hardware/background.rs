@@ -1,6 +1,6 @@
 //! The thread that checks the machine code.
 
-use crate::setup::Scrubbing;
+use crate::setup::Setup;
 use crate::watchdog;
 use pasc_core::logbook::Logbook;
 use pasc_core::system::Level;
@@ -23,10 +23,10 @@ pub(super) struct Background {
 }
 
 impl Background {
-    pub(super) fn start(scrubbing: &Scrubbing, log: &Logbook) -> io::Result<Background> {
+    pub(super) fn start(setup: &Setup, log: &Logbook) -> io::Result<Background> {
         let findings = Arc::new(Findings::default());
         let (keeps_checking_code, stopped) = channel();
-        if scrubbing.checks_code && !scrubbing.memory.is_zero() {
+        if !setup.settings.is_embedded && !setup.scrub_memory.is_zero() {
             let (findings, log) = (findings.clone(), log.clone());
             watchdog::spawn("scrub-code", move || {
                 if let Err(error) = check_code(&findings, &stopped) {

@@ -7,7 +7,7 @@ mod faults;
 mod pace;
 
 use crate::cores;
-use crate::setup::{Restarts, Scrubbing};
+use crate::setup::Setup;
 use background::Background;
 pub use faults::RECENT_FAULTS;
 use faults::{Faults, Repaired};
@@ -47,20 +47,15 @@ pub(crate) struct HardwareStatus {
 }
 
 impl Hardware {
-    pub(crate) fn start(
-        scrubbing: &Scrubbing,
-        restarts: Restarts,
-
-        log: &Logbook,
-    ) -> io::Result<Hardware> {
-        let period = Some(scrubbing.memory).filter(|period| !period.is_zero());
+    pub(crate) fn start(setup: &Setup, log: &Logbook) -> io::Result<Hardware> {
+        let period = Some(setup.scrub_memory).filter(|period| !period.is_zero());
         Ok(Hardware {
             pace: period.map(Pace::new),
             next: (0, 0),
             // Recovery has just compared the copies.
             last_pass: Some(SystemTime::now()),
-            background: Background::start(scrubbing, log)?,
-            faults: Faults::new(scrubbing.max_faults, restarts, log),
+            background: Background::start(setup, log)?,
+            faults: Faults::new(setup.max_faults, setup.restarts, log),
             lost_core: None,
             log: log.clone(),
         })

@@ -23,7 +23,7 @@ pub(super) struct Capacity {
 
 impl Capacity {
     pub(super) fn new(setup: &Setup) -> Result<Capacity, Failed> {
-        let links = PER_LINK * setup.peers.len();
+        let links = PER_LINK * setup.settings.peers.len();
         let limit = raise_file_limit();
         let http = (limit / 16).clamp(HTTP[0], HTTP[1]);
         let reserved = RESERVED + 2 * http + links + setup.ports.len() + setup.residents.len();

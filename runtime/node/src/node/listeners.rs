@@ -3,7 +3,7 @@
 use crate::clients::Protocol;
 use crate::net::stream::try_io;
 use crate::net::{Poller, Source, listen};
-use crate::setup::{Extras, Setup};
+use crate::setup::Setup;
 use crate::tls::{Credentials, Usage, Watched};
 use mio::net::{TcpListener, TcpStream};
 use pasc_core::error::{Failed, lacks_descriptors};
@@ -47,24 +47,24 @@ pub(super) struct Listeners {
 }
 
 impl Listeners {
-    pub(super) fn bind(setup: &Setup, extras: &Extras, log: &Logbook) -> Result<Listeners, Failed> {
-        if extras.is_embedded {
+    pub(super) fn bind(setup: &Setup, log: &Logbook) -> Result<Listeners, Failed> {
+        if setup.settings.is_embedded {
             return Ok(Listeners::default());
         }
         let mut all = vec![bind(setup.listen, Purpose::Guests, "")?];
-        for (index, port) in setup.ports.iter().enumerate() {
+        for port in &setup.ports {
             let process = port.process;
             let program = &setup.residents[process].origin.program;
             let protocol = Protocol::of(program)
                 .map_err(|error| Failed::Setup(format!("{}: {error}", program.name)))?;
-            let extras = extras.ports.get(&index).cloned().unwrap_or_default();
             let purpose = Purpose::Clients { process, protocol };
-            let tls = extras
+            let tls = port
                 .tls
+                .clone()
                 .map(|tls| Watched::start(tls.files, Usage::Port(tls.client_certificates), log));
             all.push(Listener {
                 tls: tls.transpose().map_err(Failed::Setup)?,
-                ..bind(port.listen, purpose, &extras.name)?
+                ..bind(port.listen, purpose, &port.name)?
             });
         }
         let retry_at = None;

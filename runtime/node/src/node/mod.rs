@@ -15,7 +15,6 @@ mod traffic;
 
 use crate::clients::{BUFFER_BYTES, Closing};
 use crate::cores;
-use crate::error::Failed;
 use crate::hardware::Hardware;
 use crate::net::Source;
 use crate::recorder::Recorder;
@@ -27,7 +26,7 @@ use handshakes::Handshakes;
 use listeners::Listeners;
 use mio::event::Event;
 use mio::{Events, Waker};
-use pasc_core::error::{self, Halt};
+use pasc_core::error::{Failed, Halt};
 use pasc_core::logbook::Logbook;
 use pasc_core::node::{Core, Phase, STOP_PAUSE, TICK};
 use sockets::Sockets;
@@ -123,10 +122,10 @@ impl Node {
         match served {
             Ok(()) => Ok(Ended::Stopped),
             Err(Halt::Corrupted(why)) => Ok(Ended::Corrupted(why + &cores::describe())),
-            Err(Halt::Failed(failed)) => match Failed::of(failed) {
-                failed if failed.is_corruption() => Ok(Ended::Corrupted(failed.to_string())),
-                failed => Err(failed),
-            },
+            Err(Halt::Failed(failed)) if failed.is_corruption() => {
+                Ok(Ended::Corrupted(failed.to_string()))
+            }
+            Err(Halt::Failed(failed)) => Err(failed),
         }
     }
 
@@ -189,7 +188,7 @@ impl Node {
     }
 
     /// Waits until something happens or is due.
-    fn wait(&mut self, events: &mut Events) -> Result<(), error::Failed> {
+    fn wait(&mut self, events: &mut Events) -> Result<(), Failed> {
         let timeout = self.idle_time();
         self.sockets.pulse.fetch_add(1, Ordering::Relaxed);
         let waited = watchdog::rest(|| self.sockets.network.poller.wait(events, timeout));
@@ -359,7 +358,7 @@ impl Node {
             .recorder
             .as_mut()
             .map_or(Ok(()), Recorder::flush);
-        flushed.map_err(error::Failed::Disk)?;
+        flushed.map_err(Failed::Disk)?;
         let until = Instant::now() + DRAIN;
         self.write_sockets()?;
         while (self.sockets.clients.has_unsent() || self.sockets.peers.guests().has_unsent())
@@ -377,6 +376,6 @@ impl Node {
     }
 }
 
-fn cannot_watch(error: io::Error) -> error::Failed {
-    error::Failed::Network("the network cannot be watched".to_owned(), error)
+fn cannot_watch(error: io::Error) -> Failed {
+    Failed::Network("the network cannot be watched".to_owned(), error)
 }

@@ -9,7 +9,7 @@ use crate::net::{Network, Route, Routes, header};
 use crate::peers::{Link, Peers};
 use crate::recorder::Recorder;
 use crate::status::Monitor;
-use crate::{copy, setup, watchdog};
+use crate::{copy, watchdog};
 use pasc_core::copy::CopyFailure;
 use pasc_core::copy::{Connect, Inquiry};
 use pasc_core::error::{Failed, Halt};
@@ -24,7 +24,6 @@ use pasc_host::guard::{Damaged, checksum};
 use pasc_host::machine::{End, Machine};
 use pasc_vm::process::Batch;
 use pasc_vm::trap::Trap;
-use std::net::SocketAddr;
 use std::sync::atomic::Ordering;
 
 pub(super) struct Sockets {
@@ -162,12 +161,7 @@ impl Driver for Sockets {
         if link < self.peers.count_links() {
             self.peers.redirect(link, place, &mut self.network);
         } else {
-            let peer = setup::Peer {
-                name: peer.name,
-                listen: SocketAddr::from(([0; 4], 0)),
-                processes: peer.processes,
-            };
-            let link = Link::new(peer, Some(place.to_owned()), processes, &self.log);
+            let link = Link::new(peer, place.to_owned(), processes, &self.log);
             self.peers.add_link(link, &mut self.network);
             self.capacity.reserve_link();
         }

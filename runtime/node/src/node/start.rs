@@ -10,11 +10,11 @@ use crate::hardware::Hardware;
 use crate::net::{Network, Poller};
 use crate::peers::{Link, Peers, Trust, ask_readiness};
 use crate::recorder::Recorder;
-use crate::setup::{Extras, NodeTls, Setup, core_residents};
+use crate::setup::{NodeTls, Setup};
 use crate::status::Monitor;
 use crate::system::{Os, sync_latency};
 use crate::tls::{Usage, Watched};
-use crate::{error, watchdog};
+use crate::watchdog;
 use pasc_core::error::Failed;
 use pasc_core::logbook::Logbook;
 use pasc_core::node::{Audit, Core};
@@ -23,22 +23,13 @@ use std::sync::Arc;
 
 impl Node {
     /// Opens the ports and recovers the processes from the disk.
-    pub fn start(setup: Setup) -> Result<Node, error::Failed> {
-        Node::start_with(setup, Extras::default())
-    }
-
-    /// Like [`Node::start`], with further settings.
-    pub fn start_with(setup: Setup, extras: Extras) -> Result<Node, error::Failed> {
-        Node::build(setup, extras).map_err(error::Failed::of)
-    }
-
-    fn build(mut setup: Setup, mut extras: Extras) -> Result<Node, Failed> {
-        let given = Audit::new(setup.checksum(&extras));
-        let capacity = match extras.is_embedded {
-            true => Capacity::default(),
-            false => Capacity::new(&setup)?,
+    pub fn start(mut setup: Setup) -> Result<Node, Failed> {
+        let given = Audit::new(setup.checksum());
+        let capacity = if setup.settings.is_embedded {
+            Capacity::default()
+        } else {
+            Capacity::new(&setup)?
         };
-        extras.scrubbing.checks_code = !extras.is_embedded;
         let poller = Poller::new().map_err(cannot_watch)?;
         let system = Arc::new(Os {
             stopped_at: None,
@@ -47,19 +38,15 @@ impl Node {
             sync_latency: sync_latency(),
         });
         let log = Logbook::new(system.clone());
-        let trust = extras.tls.take().map(|tls| trust(tls, &setup.name, &log));
+        let trust = setup
+            .tls
+            .take()
+            .map(|tls| trust(tls, &setup.settings.node, &log));
         let trust = trust.transpose()?;
-        let mut listeners = Listeners::bind(&setup, &extras, &log)?;
+        let mut listeners = Listeners::bind(&setup, &log)?;
         let requires_tls = trust.as_ref().is_some_and(Trust::is_required);
-        let mut monitor = Monitor::new(
-            &setup.name,
-            &extras,
-            capacity.http,
-            requires_tls,
-            poller.waker(),
-            &log,
-        );
-        if let Some(address) = extras.metrics {
+        let mut monitor = Monitor::new(&setup, capacity.http, requires_tls, poller.waker(), &log);
+        if let Some(address) = setup.metrics {
             let address = monitor
                 .listen(address)
                 .map_err(|error| cannot_listen(address, error))?;
@@ -67,21 +54,18 @@ impl Node {
             log.write(Level::Info, &text);
         }
 
-        let (settings, mut residents) = (
-            setup.core_settings(&extras),
-            core_residents(&setup.residents),
-        );
-        let ask_peers = || ask_readiness(&setup.peers, &extras.hosts);
-        let checksum = setup.core_settings(&extras).checksum(&residents);
+        let mut residents = setup.residents.clone();
+        let ask_peers = || ask_readiness(&setup.peer_places);
+        let checksum = setup.settings.checksum(&residents);
         let core = Core::start(
             system.clone(),
-            &settings,
+            &setup.settings,
             &mut residents,
             checksum,
             log.clone(),
             &ask_peers,
         )?;
-        let routes = settings.routes(&residents);
+        let routes = setup.settings.routes(&residents);
         let processes = &core.processes;
         watchdog::name_handlers(processes.iter().map(|it| (it.address(), it.program())));
         let recorder = setup
@@ -89,15 +73,12 @@ impl Node {
             .as_ref()
             .map(|directory| Recorder::new(directory, &setup.residents, processes))
             .transpose()?;
-        let hardware =
-            Hardware::start(&extras.scrubbing, extras.restarts, &log).map_err(Failed::Disk)?;
+        let hardware = Hardware::start(&setup, &log).map_err(Failed::Disk)?;
         given
-            .check_settings(setup.checksum(&extras))
+            .check_settings(setup.checksum())
             .map_err(|damaged| Failed::Disk(damaged.into()))?;
-        let links = setup.peers.into_iter().map(|peer| {
-            let host = extras.hosts.remove(&peer.name);
-            Link::new(peer, host, processes, &log)
-        });
+        let peers = setup.settings.peers.into_iter().zip(setup.peer_places);
+        let links = peers.map(|(peer, place)| Link::new(peer, place, processes, &log));
         let earlier =
             (0..processes.count()).flat_map(|process| core.journal.connections_of(process));
         monitor.begin(core.journal.notes().and(system.sync_latency.clone()));

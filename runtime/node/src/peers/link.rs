@@ -13,13 +13,13 @@ use crate::endpoint::Endpoint;
 use crate::net::framing::{Flow, FrameReader, Outgoing};
 use crate::net::stream::{give_up_after, keep_alive, try_io};
 use crate::net::{Poller, Source, Wire};
-use crate::setup::Peer;
 use crate::tls::{Credentials, HANDSHAKE_TIME, NodeName, UNANSWERED, is_refusal, is_unanswered};
 use mio::net::TcpStream;
 use pasc_core::identity::Identity;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
 use pasc_core::processes::Processes;
+use pasc_core::settings::Peer;
 use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
 use pasc_vm::versions::introduction;
@@ -75,8 +75,8 @@ impl Connection {
 
 pub(crate) struct Link {
     peer: Peer,
-    /// The peer's host name and port, unless it has a fixed address.
-    host: Option<String>,
+    /// The peer's `host:port`, as the cluster file or a process has given it.
+    place: String,
     lookup: Lookup,
     /// Where the peer was last found.
     addresses: Vec<SocketAddr>,
@@ -125,28 +125,17 @@ pub(crate) struct LinkStatus {
 /// Covers the settings, which never change.
 impl Hash for Link {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (
-            &self.peer.name,
-            self.peer.listen,
-            &self.peer.processes,
-            &self.host,
-        )
-            .hash(hasher);
+        (&self.peer.name, &self.peer.processes, &self.place).hash(hasher);
         crc32fast::hash(&self.introductions).hash(hasher);
     }
 }
 
 impl Link {
-    pub(crate) fn new(
-        peer: Peer,
-        host: Option<String>,
-        processes: &Processes,
-        log: &Logbook,
-    ) -> Link {
+    pub(crate) fn new(peer: Peer, place: String, processes: &Processes, log: &Logbook) -> Link {
         Link {
             introductions: introductions(processes, &peer),
             peer,
-            host,
+            place,
             lookup: Lookup::new(),
             addresses: Vec::new(),
             state: State::Down(Instant::now()),
@@ -168,10 +157,8 @@ impl Link {
         &self.peer.name
     }
 
-    /// The peer's address, as the cluster file or a process has given it.
     pub(super) fn place(&self) -> String {
-        let fixed = || self.peer.listen.to_string();
-        self.host.clone().unwrap_or_else(fixed)
+        self.place.clone()
     }
 
     pub(super) fn node_name(&self) -> NodeName {
@@ -258,11 +245,11 @@ impl Link {
 
     /// Takes the next step towards a connection, if one is due.
     pub(super) fn reconnect(&mut self, trust: Option<&Trust>, poller: &Poller, source: Source) {
-        let found = match (&self.state, &self.host) {
+        let found = match (&self.state, self.place.parse()) {
             (State::Down(when), _) if *when > Instant::now() => return,
-            (State::Down(_), None) => Ok(vec![self.peer.listen]),
-            (State::Down(_), Some(host)) => {
-                self.lookup.ask(host, poller.waker());
+            (State::Down(_), Ok(address)) => Ok(vec![address]),
+            (State::Down(_), Err(_)) => {
+                self.lookup.ask(&self.place, poller.waker());
                 self.state = State::Resolving;
                 return;
             }
@@ -309,7 +296,7 @@ impl Link {
 
     /// Continues at another address.
     pub(super) fn redirect(&mut self, place: &str) {
-        self.host = Some(place.to_owned());
+        place.clone_into(&mut self.place);
         self.lookup = Lookup::new();
         self.addresses.clear();
         self.refusal = None;

@@ -21,13 +21,13 @@ pub use signal::check_answer;
 pub(crate) use trust::Trust;
 
 use crate::net::{Network, Poller, Route, Source, header};
-use crate::setup::Resident;
 use guests::Standing;
 use inflow::Inflow;
 use notifier::BusyNotifier;
 use pasc_core::identity::Identity;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
+use pasc_core::settings::Resident;
 use pasc_host::control::HOST;
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_vm::versions::INTRODUCTION;

@@ -14,7 +14,7 @@ use crate::copy::CopyServer;
 use crate::hardware::Hardware;
 use crate::net::Wire;
 use crate::peers::{LinkStatus, Peers};
-use crate::setup::Extras;
+use crate::setup::Setup;
 use crate::system::Histogram;
 use crate::tally::{self, Count};
 use crate::tls::Credentials;
@@ -41,18 +41,17 @@ pub(crate) struct Monitor {
 
 impl Monitor {
     pub(crate) fn new(
-        node: &str,
-        extras: &Extras,
+        setup: &Setup,
         most_connections: usize,
         requires_tls: bool,
         waker: Arc<Waker>,
         log: &Logbook,
     ) -> Monitor {
         let own = Status {
-            node: node.to_owned(),
+            node: setup.settings.node.clone(),
             version: env!("CARGO_PKG_VERSION"),
-            commit: extras.commit,
-            restarts: extras.restarts,
+            commit: setup.commit,
+            restarts: setup.restarts,
             ..Status::default()
         };
         Monitor {

@@ -7,7 +7,7 @@ mod latency;
 pub(crate) use clocks::{processor_time, wall_time};
 pub(crate) use latency::{Histogram, sync_latency};
 
-use crate::setup::{self, Report};
+use crate::setup::Report;
 use crate::{cgroup, cores, memory, watchdog};
 use mio::Waker;
 use pasc_core::system::{Bell, Level, Next, System, Task, Work};
@@ -106,11 +106,6 @@ impl System for Os {
     }
 
     fn report(&self, level: Level, text: &str) {
-        let level = match level {
-            Level::Info => setup::Level::Info,
-            Level::Warning => setup::Level::Warning,
-            Level::Error => setup::Level::Error,
-        };
         if let Some(report) = &self.report {
             report(level, text);
         }

@@ -1,12 +1,12 @@
 //! Checks the TLS files of a node that has not started yet.
 
 use super::{Credentials, Usage};
-use crate::setup::{Extras, PortTls, TlsFiles};
+use crate::setup::{PortTls, Setup, TlsFiles};
 
 /// Fails if the node could not load its files, or if others would refuse its certificate. Returns warnings.
-pub fn check_tls(node: &str, extras: &Extras) -> Result<Vec<String>, String> {
+pub fn check_tls(setup: &Setup) -> Result<Vec<String>, String> {
     let mut warnings = Vec::new();
-    for (files, usage) in all_files(node, extras, None) {
+    for (files, usage) in all_files(setup, None) {
         let advice = match usage {
             Usage::Node(_) => {
                 "; replace it, or create certificates with `pasc cert init` and pass them with `--tls DIRECTORY`"
@@ -22,19 +22,17 @@ pub fn check_tls(node: &str, extras: &Extras) -> Result<Vec<String>, String> {
 }
 
 /// Only fails if the node could not load its files, or those of its `http` port.
-pub fn check_tls_loads(node: &str, extras: &Extras, http: Option<&PortTls>) -> Result<(), String> {
-    all_files(node, extras, http)
-        .try_for_each(|(files, usage)| Credentials::load(files, usage).map(drop))
+pub fn check_tls_loads(setup: &Setup, http: Option<&PortTls>) -> Result<(), String> {
+    all_files(setup, http).try_for_each(|(files, usage)| Credentials::load(files, usage).map(drop))
 }
 
 fn all_files<'a>(
-    node: &str,
-    extras: &'a Extras,
+    setup: &'a Setup,
     http: Option<&'a PortTls>,
 ) -> impl Iterator<Item = (&'a TlsFiles, Usage)> {
-    let own = extras.tls.iter();
-    let own = own.map(|tls| (&tls.files, Usage::of_node(node, &tls.place)));
-    let ports = extras.ports.values().filter_map(|port| port.tls.as_ref());
+    let own = setup.tls.iter();
+    let own = own.map(|tls| (&tls.files, Usage::of_node(&setup.settings.node, &tls.place)));
+    let ports = setup.ports.iter().filter_map(|port| port.tls.as_ref());
     let ports = ports.chain(http);
     own.chain(ports.map(|tls| (&tls.files, Usage::Port(tls.client_certificates))))
 }

@@ -10,8 +10,8 @@ use crate::files::{DataFiles, Loaded};
 use crate::program::{MESSAGE_BYTES, Server};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
-use pasc_node::{Lineage, Offline};
-use std::io;
+use pasc_core::recovery::{Error, Lineage, Offline};
+use pasc_node::offline_system;
 use std::path::Path;
 
 /// Creates the directory of a node. If that is interrupted, no node starts from it.
@@ -34,8 +34,8 @@ pub(crate) fn import(
         ));
     }
     let name = &plan.members.nodes[node];
-    let saved = offline.save(directory, &plan.config.name, name, Lineage::New);
-    saved.map_err(failed)
+    let saved = offline.save(directory, &plan.config.name, name, Lineage::New, false);
+    saved.map(drop).map_err(failed)
 }
 
 /// Returns the processes of the node, and the checksums of the messages that its server has received.
@@ -45,7 +45,7 @@ pub(crate) fn build_state(
     node: usize,
 ) -> Result<(Offline, Vec<u8>), Failed> {
     let server = Server::of(plan, node)?;
-    let mut offline = Offline::start(&plan.residents(node)).map_err(failed)?;
+    let mut offline = Offline::start(&offline_system(), &plan.residents(node)).map_err(failed)?;
     let mut checksums = Vec::new();
     each_message(loaded, |message, packed| {
         let outputs = offline.deliver(server.address, &server.frame(message, packed)?);
@@ -65,7 +65,7 @@ fn expected_checksums(sources: &Directories) -> Result<Vec<u8>, Failed> {
     Ok(checksums)
 }
 
-fn failed(error: io::Error) -> Failed {
+fn failed(error: Error) -> Failed {
     Failed::io(format!("cannot import ZooKeeper's data: {error}"))
 }
 

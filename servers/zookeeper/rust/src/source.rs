@@ -7,7 +7,7 @@ use crate::program::Server;
 use pasc_cluster::Plan;
 use pasc_cluster::remote::Session;
 use pasc_console::exit::{Code, Failed};
-use pasc_node::Offline;
+use pasc_core::recovery::Offline;
 use std::collections::BTreeMap;
 use std::io;
 use std::time::{Duration, Instant};
