@@ -49,7 +49,7 @@ mod campaign {
     use pasc_console::progress::Shared;
     use pasc_console::report::{count_grouped, grouped, say};
     use pasc_inject::native::simulated::{self, Effect, Fault, Finding, Plan, Verdict};
-    use pasc_sim::{Schedule, Worker, Wrong};
+    use pasc_sim::{Scenario, Worker, Wrong};
     use std::collections::BTreeMap;
     use std::ops::ControlFlow;
     use std::time::Instant;
@@ -106,7 +106,7 @@ mod campaign {
     }
 
     fn judge(cluster: &Cluster, seed: u64, settings: Settings) -> Result<Verdict, String> {
-        let (outcome, _) = Worker::new(cluster).run(&Schedule::draw(cluster, seed), settings)?;
+        let (outcome, _) = Worker::new(cluster).run(&Scenario::draw(cluster, seed), settings)?;
         let Some(violation) = outcome.violations.first() else {
             return Ok(outcome.undecided.map_or(Verdict::Sound, Verdict::Undecided));
         };

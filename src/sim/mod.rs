@@ -19,8 +19,7 @@ use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, quoted, say};
 use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_sim::campaign::Seeds;
-use pasc_sim::story::Story;
-use pasc_sim::{Cluster, Report, Schedule, Settings, Span};
+use pasc_sim::{Cluster, Report, Scenario, Settings, Span};
 use service::ServiceArgs;
 use std::path::{Path, PathBuf};
 use std::time::Instant;
@@ -128,10 +127,7 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         one::show(
             &cluster,
             args,
-            (
-                &Schedule::draw(&cluster, args.seed),
-                &Story::draw(&cluster, args.seed),
-            ),
+            &Scenario::draw(&cluster, args.seed),
             settings,
         )?;
     }
@@ -160,8 +156,8 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
     }
     let shrunk = match (&args.shrink, report.violations.first()) {
         (Some(folder), Some(found)) => {
-            let schedule = Schedule::draw(&cluster, found.seed);
-            replay::shrink(&cluster, (args, path, folder), schedule, settings)?
+            let scenario = Scenario::draw(&cluster, found.seed);
+            replay::shrink(&cluster, (args, path, folder), scenario, settings)?
         }
         _ => None,
     };

@@ -9,8 +9,7 @@ use pasc_run::cli::process::run_command;
 use pasc_sim::campaign::on_a_deep_stack;
 use pasc_sim::log::Log;
 use pasc_sim::recording::Recording;
-use pasc_sim::story::Story;
-use pasc_sim::{Chart, Cluster, Outcome, Schedule, Settings, Worker, chart};
+use pasc_sim::{Chart, Cluster, Outcome, Scenario, Settings, Worker, chart};
 use pasc_traces::Whose;
 use pasc_traces::jsonl::{self, Codec};
 use pasc_vm::extension::observer;
@@ -36,7 +35,7 @@ pub(super) fn has_debug(cluster: &Cluster) -> bool {
 /// Also prints the values of `debug` statements.
 pub(super) fn run(
     cluster: &Cluster,
-    (schedule, story): (&Schedule, &Story),
+    scenario: &Scenario,
     settings: Settings,
 ) -> Result<(Outcome, Log), Failed> {
     let settings = Settings {
@@ -44,8 +43,7 @@ pub(super) fn run(
         ..settings
     };
     let ran = on_a_deep_stack(|| {
-        let (ran, observed) =
-            observer::collect(|| Worker::new(cluster).run_story(schedule, story, settings));
+        let (ran, observed) = observer::collect(|| Worker::new(cluster).run(scenario, settings));
         pasc_run::debug::print(&observed.values, cluster.service.is_none());
         ran
     });
@@ -57,7 +55,7 @@ pub(super) fn run(
 pub(super) fn show(
     cluster: &Cluster,
     args: &SimArgs,
-    plot: (&Schedule, &Story),
+    scenario: &Scenario,
     settings: Settings,
 ) -> Result<Outcome, Failed> {
     let records = match &args.record {
@@ -68,7 +66,7 @@ pub(super) fn show(
         records,
         ..settings
     };
-    let (outcome, log) = run(cluster, plot, settings)?;
+    let (outcome, log) = run(cluster, scenario, settings)?;
     if let Some(path) = &args.log {
         let name = |endpoint: u16| cluster.address(endpoint as usize).to_owned();
         whole_file(path, log.text(&name).as_bytes())?;

@@ -11,41 +11,48 @@ use pasc_console::output::whole_file;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count, quoted, say};
 use pasc_sim::campaign::on_a_deep_stack;
-use pasc_sim::replay::{NOTHING, Replay};
 use pasc_sim::story::Story;
-use pasc_sim::{Cluster, Report, Schedule, Settings, Shrink, Span, Violation, shrink};
+use pasc_sim::{Cluster, Report, Scenario, Schedule, Settings, Shrink, Span, Violation, shrink};
 use pasc_traces::bounded::read_text;
 use pasc_traces::near::did_you_mean;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 
-/// The tables of a replay file that [`Replay`] cannot hold.
-#[derive(Serialize)]
-struct Appendix {
-    #[serde(skip_serializing_if = "ServiceArgs::is_empty")]
+/// What a replay file expects of a run without a violation.
+const NOTHING: &str = "nothing";
+
+/// A run as a file: to run it again, and to keep it as a test.
+#[derive(Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Replay {
+    /// The cluster file or the service's program, relative to the folder of this file.
+    cluster: String,
+    /// The values of `--set`.
+    #[serde(default)]
+    set: Vec<String>,
+    /// `nothing`, or the name of a violation.
+    expect: String,
+    /// Virtual time, if the run does not end with its clients.
+    #[serde(rename = "for")]
+    until: Option<Span>,
+    schedule: Schedule,
+    #[serde(default, skip_serializing_if = "ServiceArgs::is_empty")]
     service: ServiceArgs,
     /// Without one, the seed decides.
     story: Option<Story>,
 }
 
-/// A [`Replay`] with its [`Appendix`]. Reading both at once gives errors the right line.
-#[derive(Deserialize)]
-#[serde(deny_unknown_fields)]
-struct ReplayFile {
-    cluster: String,
-    #[serde(default)]
-    set: Vec<String>,
-    expect: String,
-    #[serde(rename = "for")]
-    until: Option<Span>,
-    schedule: Schedule,
-    #[serde(default)]
-    service: ServiceArgs,
-    story: Option<Story>,
+impl Replay {
+    /// The file's content, under a comment.
+    fn text(&self, comment: &str) -> Result<String, Failed> {
+        let body = toml::to_string(self).map_err(|error| Failed::usage(error.to_string()))?;
+        let comment: String = comment.lines().map(|line| format!("# {line}\n")).collect();
+        Ok(format!("{comment}\n{body}").replace("# \n", "#\n"))
+    }
 }
 
 /// The error is a sentence.
-fn parse(text: &str) -> Result<(Replay, Appendix), String> {
+fn parse(text: &str) -> Result<Replay, String> {
     let table: toml::Table = toml::from_str(text).map_err(|error| error.to_string())?;
     if table.contains_key("process") {
         return Err("this is a cluster file, so leave out `--replay`".to_owned());
@@ -59,24 +66,13 @@ fn parse(text: &str) -> Result<(Replay, Appendix), String> {
             return Err(format!("`{key}` belongs in the table `[story]`"));
         }
     }
-    let file: ReplayFile = toml::from_str(text).map_err(|error| error.to_string())?;
-    file.schedule.check_numbers()?;
-    let replay = Replay {
-        cluster: file.cluster,
-        set: file.set,
-        expect: file.expect,
-        until: file.until,
-        schedule: file.schedule,
-    };
-    let appendix = Appendix {
-        service: file.service,
-        story: file.story,
-    };
-    Ok((replay, appendix))
+    let replay: Replay = toml::from_str(text).map_err(|error| error.to_string())?;
+    replay.schedule.check_numbers()?;
+    Ok(replay)
 }
 
 /// What is left of a run, with a line for each step of its story.
-fn summary(cluster: &Cluster, schedule: &Schedule, story: &Story) -> String {
+fn summary(cluster: &Cluster, Scenario { schedule, story }: &Scenario) -> String {
     let (planned, steps) = (shrink::summary(schedule), count(story.steps.len(), "step"));
     let lines = story.tell(cluster);
     match planned
@@ -96,45 +92,41 @@ const MAX_REPLAY_BYTES: usize = 2 << 20;
 pub(super) fn shrink(
     cluster: &Cluster,
     (args, path, folder): (&SimArgs, &Path, &Path),
-    schedule: Schedule,
+    scenario: Scenario,
     settings: Settings,
 ) -> Result<Option<String>, Failed> {
-    let seed = schedule.seed;
+    let seed = scenario.schedule.seed;
     let shown = Shared::new();
     let progress =
         |_| shown.show(|seconds| format!("looking for a smaller run that fails, {seconds:.0} s"));
     let search = || {
-        let found = Shrink::new(cluster, schedule, settings, args.shrink_runs, &progress)?;
-        Ok::<_, String>(found.map(Shrink::search_story))
+        let found = Shrink::new(cluster, scenario, settings, args.shrink_runs, &progress)?;
+        Ok::<_, String>(found.map(Shrink::search))
     };
     let small = on_a_deep_stack(search)
         .and_then(|small| small)
         .map_err(Failed::usage)?;
     drop(shown);
-    let Some((small, story)) = small else {
+    let Some(small) = small else {
         return Ok(None);
     };
     std::fs::create_dir_all(folder).map_err(|error| Failed::write(folder.display(), &error))?;
-    let summary = summary(cluster, &small, &story);
-    let (outcome, log) = run(cluster, (&small, &story), settings)?;
-    let replay = Replay {
+    let summary = summary(cluster, &small);
+    let (outcome, log) = run(cluster, &small, settings)?;
+    let mut replay = Replay {
         cluster: from_folder(folder, path)?,
         set: args.optimise.settings(&args.set),
         expect: NOTHING.to_owned(),
         until: args.until,
-        schedule: small,
-    };
-    let about = format!("Seed {seed}, made smaller: {summary}\n{}", wrong(&outcome));
-    let mut appendix = Appendix {
+        schedule: small.schedule,
         service: args.service.clone(),
-        story: Some(story),
+        story: Some(small.story),
     };
-    for path in appendix.service.paths() {
+    for path in replay.service.paths() {
         *path = from_folder(folder, path)?.into();
     }
-    let text = replay.text(&about).map_err(Failed::usage)?
-        + "\n"
-        + &toml::to_string(&appendix).map_err(|error| Failed::usage(error.to_string()))?;
+    let about = format!("Seed {seed}, made smaller: {summary}\n{}", wrong(&outcome));
+    let text = replay.text(&about)?;
     let named = |end: &str| folder.join(format!("seed-{seed}.{end}"));
     keep_earlier_replay(&named("toml"), &text)?;
     whole_file(&named("toml"), text.as_bytes())?;
@@ -189,13 +181,15 @@ fn from_folder(folder: &Path, path: &Path) -> Result<String, Failed> {
 pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     let text = read_text(path, MAX_REPLAY_BYTES, "a replay file");
     let text = text.map_err(|error| Failed::read(path.display(), &error))?;
-    let (replay, Appendix { mut service, story }) =
-        parse(&text).map_err(|error| Failed::in_file(path, error))?;
+    let mut replay = parse(&text).map_err(|error| Failed::in_file(path, error))?;
     let folder = path.parent().unwrap_or(Path::new(""));
     let cluster = folder.join(&replay.cluster);
     check_ending(&cluster, &["toml", "pasc"])?;
-    service.paths().for_each(|path| *path = folder.join(&path));
-    let cluster = super::load(args, &cluster, &replay.set, &service)?;
+    replay
+        .service
+        .paths()
+        .for_each(|path| *path = folder.join(&path));
+    let cluster = super::load(args, &cluster, &replay.set, &replay.service)?;
     let fits = replay.schedule.clocks.len() == cluster.nodes.len()
         && replay.schedule.operations.len() == cluster.clients();
     if !fits {
@@ -206,9 +200,15 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
         until: replay.until.map(|until| until.0),
         ..Settings::default()
     };
-    let story = story.unwrap_or_else(|| Story::draw(&cluster, replay.schedule.seed));
+    let story = replay
+        .story
+        .unwrap_or_else(|| Story::draw(&cluster, replay.schedule.seed));
     check_names(&replay.expect, &story).map_err(|error| Failed::in_file(path, error))?;
-    let outcome = show(&cluster, args, (&replay.schedule, &story), settings)?;
+    let scenario = Scenario {
+        schedule: replay.schedule,
+        story,
+    };
+    let outcome = show(&cluster, args, &scenario, settings)?;
     super::service::warn(&cluster);
     // The story says what must happen, and that may be a deploy that fails.
     for text in super::service::untested(&cluster) {
@@ -233,7 +233,7 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
     }
     let first = outcome.violations.first();
     let found = first.map_or(NOTHING, Violation::name);
-    let (verdict, text, code) = match (&outcome.undecided, shortfall(&story, &counts)) {
+    let (verdict, text, code) = match (&outcome.undecided, shortfall(&scenario.story, &counts)) {
         (Some(why), _) if found == NOTHING => (Verdict::Undecided, why.clone(), Code::Undecided),
         _ if found != replay.expect => {
             let text = format!("expected {}, found {found}", replay.expect);
@@ -278,4 +278,36 @@ fn shortfall(story: &Story, counts: &Counts) -> Option<String> {
     Some(format!(
         "the story must reach `{key} = {least}`, but the run counted {found}"
     ))
+}
+
+#[cfg(test)]
+mod tests {
+    #![allow(clippy::unwrap_used)]
+    use super::parse;
+    use pasc_sim::shrink::summary;
+
+    const REPLAY: &str = include_str!("../../tests/sim/regressions/early-records.toml");
+
+    #[test]
+    fn clocks_that_no_cluster_has_are_refused() {
+        assert!(parse(REPLAY).is_ok());
+        for wrong in [
+            "{ ahead = 9223372036854775807, ppm = 0 }",
+            "{ ahead = 0, ppm = -1000000 }",
+            "{ ahead = 0, ppm = 999000001 }",
+        ] {
+            let text = REPLAY.replacen("{ ahead = 0, ppm = 0 }", wrong, 1);
+            let refused = parse(&text).err().unwrap();
+            assert!(refused.contains("no clock can be "), "{wrong}: {refused}");
+        }
+    }
+
+    #[test]
+    fn one_of_something_is_not_several() {
+        let replay = parse(REPLAY).unwrap();
+        assert_eq!(summary(&replay.schedule), "3 operations, 1 crash");
+        let text = REPLAY.replace("operations = [1, 1, 1]", "operations = [1]");
+        let replay = parse(&text).unwrap();
+        assert_eq!(summary(&replay.schedule), "1 operation, 1 crash");
+    }
 }

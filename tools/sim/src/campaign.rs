@@ -4,7 +4,7 @@
 
 use crate::check::history::Outcome;
 use crate::cluster::Cluster;
-use crate::schedule::Schedule;
+use crate::scenario::Scenario;
 use crate::world::{Settings, Worker};
 use serde::Serialize;
 use std::collections::BTreeMap;
@@ -270,8 +270,8 @@ pub fn run(cluster: &Cluster, seeds: &Seeds) -> Result<Report, String> {
             if index >= seeds.count || stop.load(Ordering::Relaxed) {
                 return;
             }
-            let schedule = Schedule::draw(cluster, seeds.first.wrapping_add(index));
-            let ended = worker.run(&schedule, seeds.settings);
+            let scenario = Scenario::draw(cluster, seeds.first.wrapping_add(index));
+            let ended = worker.run(&scenario, seeds.settings);
             let ended = ended.map(|(outcome, _)| with_latencies(outcome));
             let fails = ended.as_ref().map_or(true, |(outcome, _)| {
                 seeds.stops && !outcome.violations.is_empty()

@@ -20,7 +20,7 @@ pub mod model;
 mod process;
 mod random;
 pub mod recording;
-pub mod replay;
+mod scenario;
 pub mod schedule;
 pub mod service;
 pub mod shrink;
@@ -33,12 +33,7 @@ pub use check::history::{Outcome, Violation, Wrong};
 pub use cluster::{Cluster, parse};
 pub use live::Live;
 pub use pasc_host::Span;
-pub use replay::Replay;
+pub use scenario::Scenario;
 pub use schedule::Schedule;
 pub use shrink::Shrink;
 pub use world::{Settings, Worker};
-
-pub use {
-    check::{explain, history, linear},
-    pasc_host::cluster_file::merge,
-};

@@ -1,11 +1,11 @@
 //! Histories: what is linearizable, what is not, and what is shown of it. A second algorithm, that of
 //! stateright, decides the same.
 
+use pasc_sim::check::explain::{picture, reduce};
+use pasc_sim::check::history::Done;
+use pasc_sim::check::linear::{Verdict, judge};
 use pasc_sim::check::lost;
 use pasc_sim::config::Meaning;
-use pasc_sim::explain::{picture, reduce};
-use pasc_sim::history::Done;
-use pasc_sim::linear::{Verdict, judge};
 use stateright::semantics::{ConsistencyTester, LinearizabilityTester, SequentialSpec};
 
 const STEPS: u64 = 1_000_000;

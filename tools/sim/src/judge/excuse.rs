@@ -15,7 +15,6 @@ macro_rules! excuses {
     ($($(#[doc = $doc:literal])+ $variant:ident = $name:literal;)+) => {
         /// A loss or delay that is no violation.
         #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
-        #[non_exhaustive]
         pub enum Excuse {
             $($(#[doc = $doc])+ #[serde(rename = $name)] $variant,)+
         }

@@ -1,7 +1,7 @@
 //! What goes wrong in a run: drawn from the seed, or read from a file.
 //!
-//! In: a cluster and a seed. Out: a [`Schedule`], which decides everything that is not decided by the
-//! messages themselves. It can be written down, made smaller, and run again.
+//! A [`Schedule`] is the part of a [`Scenario`](crate::Scenario) that depends on the clients. It can be written down, made
+//! smaller, and run again.
 
 mod outages;
 
@@ -155,7 +155,7 @@ pub struct Planned {
     pub what: Happening,
 }
 
-/// All that goes wrong in a run.
+/// The load of a run, and what goes wrong while the clients work through it.
 #[derive(Clone, PartialEq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Schedule {

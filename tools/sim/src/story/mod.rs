@@ -1,6 +1,6 @@
 //! What happens to the computers of a run, and what the operator does: drawn from the seed, or read from a replay file.
 //!
-//! A story goes with a [`Schedule`](crate::Schedule). Any step can be left out, which is how a story shrinks.
+//! A story is part of a [`Scenario`](crate::Scenario). Any step can be left out, which is how a story shrinks.
 
 mod command;
 mod draw;

@@ -1,6 +1,6 @@
 //! One run: nodes, clients and links in virtual time. Each node runs the same core as a real one.
 //!
-//! In: a cluster and a schedule. Out: an [`Outcome`], the same for the same schedule. Nothing here knows
+//! In: a cluster and a scenario. Out: an [`Outcome`], the same for the same scenario. Nothing here knows
 //! the time of day, and nothing here decides what is right: `observe/` tells the [judge](crate::judge) what happens.
 
 mod clients;
@@ -29,6 +29,7 @@ use crate::log::{Entry, Log, Sort};
 use crate::process::Process;
 use crate::process::fault::Pair;
 use crate::random::Random;
+use crate::scenario::Scenario;
 use crate::schedule::Schedule;
 use crate::story::Story;
 use net::Net;
@@ -95,21 +96,7 @@ impl<'c> Worker<'c> {
     /// Makes a run. The error is a sentence: the cluster's file asks for what cannot be.
     pub fn run(
         &mut self,
-        schedule: &Schedule,
-        settings: Settings,
-    ) -> Result<(Outcome, Option<Log>), String> {
-        self.run_story(
-            schedule,
-            &Story::draw(self.cluster, schedule.seed),
-            settings,
-        )
-    }
-
-    /// Like [`Worker::run`], with another story than that of the seed.
-    pub fn run_story(
-        &mut self,
-        schedule: &Schedule,
-        story: &Story,
+        Scenario { schedule, story }: &Scenario,
         settings: Settings,
     ) -> Result<(Outcome, Option<Log>), String> {
         story.check(self.cluster)?;

@@ -124,7 +124,7 @@ impl World<'_> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::{Cluster, Schedule, Settings, Worker, parse};
+    use crate::{Cluster, Scenario, Settings, Worker, parse};
     use std::cell::RefCell;
 
     const CLUSTER: &str = r#"
@@ -191,7 +191,7 @@ mod tests {
             until: Some(10_000_000),
             ..Settings::default()
         };
-        let ran = Worker::new(&cluster).run(&Schedule::draw(&cluster, 1), settings);
+        let ran = Worker::new(&cluster).run(&Scenario::draw(&cluster, 1), settings);
         ran.expect("it runs");
         let times = restarter.times.borrow();
         assert!(times.windows(2).any(|pair| pair[1] > pair[0] + DOWN));
