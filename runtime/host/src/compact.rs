@@ -1,14 +1,11 @@
-//! Snapshots: writing them, restoring processes from them, and merging the log into them.
-//!
-//! The functions that write are for hosts with a [`Disk`] of their own. A node changes its files through a manifest instead.
+//! Snapshots: checking them, and restoring processes from them and the log.
 
 use crate::batch::word;
 use crate::config::ModeName;
 use crate::disk::Disk;
-use crate::guard::{Damaged, twice};
-use crate::log::{Log, SPARE, Unusable, header, name, present, unreadable};
+use crate::guard::Damaged;
+use crate::log::{Log, Unusable, header, name, unreadable};
 use crate::machine::{Machine, Restoring, Saved, verified};
-use crate::merge::{self, Merge};
 use crate::version;
 use pasc_vm::Program;
 use pasc_vm::process::{Failure, Options};
@@ -16,7 +13,6 @@ use pasc_vm::record::contents::Contents;
 use pasc_vm::record::stream::{Image, Reader, flaw};
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use pasc_vm::trap::Trap;
-use std::fmt;
 use std::io::{self, Read};
 use std::ops::Range;
 
@@ -60,11 +56,13 @@ impl Origin {
 }
 
 /// Why a process does not come back.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum Lost {
     /// A file of the host is damaged or gone.
-    Files(Unusable),
+    #[error(transparent)]
+    Files(#[from] Unusable),
     /// The snapshot or a record of a process is.
+    #[error("`{file}`: {1}", file = snapshot_name(.0))]
     Process(String, RecoverError),
 }
 
@@ -75,30 +73,6 @@ impl Lost {
             Lost::Files(unusable) => unusable.is_final(),
             Lost::Process(..) => true,
         }
-    }
-}
-
-impl fmt::Display for Lost {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Lost::Files(unusable) => unusable.fmt(f),
-            Lost::Process(address, error) => write!(f, "`{}`: {error}", snapshot_name(address)),
-        }
-    }
-}
-
-impl std::error::Error for Lost {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Lost::Files(unusable) => unusable.source(),
-            Lost::Process(..) => None,
-        }
-    }
-}
-
-impl From<Unusable> for Lost {
-    fn from(unusable: Unusable) -> Lost {
-        Lost::Files(unusable)
     }
 }
 
@@ -113,32 +87,6 @@ pub fn snapshot_name(address: &str) -> String {
         }
     }
     name
-}
-
-/// Writes the snapshot of a process.
-pub fn write_snapshot<D: Disk>(disk: &D, address: &str, machine: &mut Machine) -> Result<(), Lost> {
-    let snapshot = machine.snapshot();
-    let snapshot = snapshot
-        .map_err(|failure| Lost::Process(address.to_owned(), RecoverError::Failure(failure)))?;
-    replace_snapshot(disk, address, &snapshot)
-}
-
-/// Replaces the old snapshot, but only after the new one has been read back intact.
-fn replace_snapshot<D: Disk>(disk: &D, address: &str, snapshot: &[u8]) -> Result<(), Lost> {
-    // If this is a node's directory, its manifest would not accept the new file. The node can do without one.
-    let names = disk
-        .list()
-        .map_err(|error| Unusable::Io(".".to_owned(), error))?;
-    for name in names
-        .into_iter()
-        .filter(|name| ["manifest", "manifest-copy"].contains(&name.as_str()))
-    {
-        disk.replace(&name, &[])
-            .map_err(|error| Unusable::Io(name, error))?;
-    }
-    let name = snapshot_name(address);
-    let written = disk.replace_checked(&name, snapshot, &|file| Ok(crc_of(file)? == RESIDUE));
-    written.map_err(|error| Unusable::Io(name, error).into())
 }
 
 pub(crate) fn crc_of(mut file: impl Read) -> io::Result<u32> {
@@ -189,18 +137,7 @@ fn begin_restoring(disk: &impl Disk, address: &str, origin: &Origin) -> Result<R
         .map_err(|error| Lost::Process(address.to_owned(), error))
 }
 
-/// The process as it was after the last batch of a log. If another version of the program wrote it, the converted state
-/// is on the disk then.
-pub fn restore<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<Machine, Lost> {
-    let (mut machine, is_upgrade) = load(disk, log, origin)?;
-    if is_upgrade {
-        // Records from now on belong to the new version.
-        write_snapshot(disk, &origin.options.own_address, &mut machine)?;
-    }
-    Ok(machine)
-}
-
-/// Like [`restore`], but writes nothing. Also returns whether the state was converted, and so needs a new snapshot.
+/// The process as it was after the last batch of a log. Also returns whether the state was converted, and so needs a new snapshot.
 pub fn load<D: Disk>(disk: &D, log: &Log, origin: &Origin) -> Result<(Machine, bool), Lost> {
     load_from(disk, log, &origin.options.own_address, origin)
 }
@@ -268,19 +205,6 @@ pub fn reseed(machine: Machine, origin: &Origin) -> Result<Machine, RecoverError
     Ok(machine)
 }
 
-/// Replaces the snapshots and the log's files before `before`, which may be damaged, with snapshots taken from memory.
-/// Each comes with the address of its process.
-pub fn rewrite<D: Disk>(
-    disk: &D,
-    snapshots: &[(String, Vec<u8>)],
-    before: u64,
-) -> Result<(), Lost> {
-    for (address, snapshot) in snapshots {
-        replace_snapshot(disk, address, snapshot)?;
-    }
-    retire(disk, before)
-}
-
 /// Checks that the snapshots on the disk need no file of the log before this one. It takes nothing else from memory, because a
 /// fault can empty a list of snapshots, or make a write report success although it has not happened.
 pub fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusable> {
@@ -297,61 +221,4 @@ pub fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusabl
         }
     }
     Ok(())
-}
-
-/// Drops the files of the log before this one, and keeps the last of them for reuse.
-fn retire<D: Disk>(disk: &D, before: u64) -> Result<(), Lost> {
-    check_snapshots_reach(disk, before)?;
-    let files = present(disk)?;
-    let old = twice("the list of old files", |_| {
-        Ok(Vec::from_iter(
-            files
-                .iter()
-                .copied()
-                .filter(|file| *file < before)
-                .map(name),
-        ))
-    });
-    let [old, _] = old.map_err(|damaged| Unusable::Io(name(before), damaged))?;
-    for name in old {
-        disk.rename(&name, SPARE)
-            .map_err(|error| Unusable::Io(name, error))?;
-    }
-    Ok(())
-}
-
-/// Merges the log's files before `before` into the snapshots, and keeps only the last one, for reuse. Returns the total
-/// size of the snapshots.
-///
-/// The merge runs twice. Each snapshot gets the bytes of the second run and the CRC of the first, so a fault in either
-/// run is detected when the file is read back.
-pub fn compact<D: Disk>(disk: &D, processes: &[Origin], before: u64) -> Result<u64, Lost> {
-    compact_with(disk, processes, before, |_| ())
-}
-
-/// Like [`compact`], but calls `before_run` with 0 and 1 before the two runs, which can then use different cores.
-pub fn compact_with<D: Disk>(
-    disk: &D,
-    processes: &[Origin],
-    before: u64,
-    before_run: impl Fn(usize),
-) -> Result<u64, Lost> {
-    before_run(0);
-    let planned = merge::plan(disk, processes, before)?;
-    before_run(1);
-    let mut size = 0;
-    for (merge, planned) in Merge::of_all(disk, processes, before)?
-        .into_iter()
-        .zip(planned)
-    {
-        let (address, mut sparse, mut snapshot) = (merge.address, Vec::new(), Vec::new());
-        merge.write(&mut sparse, planned)?;
-        let expanded =
-            Reader::new(&mut sparse.as_slice()).and_then(|reader| reader.expand(&mut snapshot));
-        expanded.map_err(|_| Unusable::Memory(snapshot_name(address)))?;
-        replace_snapshot(disk, address, &snapshot)?;
-        size += snapshot.len() as u64;
-    }
-    retire(disk, before)?;
-    Ok(size)
 }

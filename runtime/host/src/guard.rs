@@ -3,21 +3,13 @@
 //! Both lanes believe what the host tells them, so the machine cannot notice a flipped bit in a clock or a counter.
 
 use crate::cores::on_second_core;
-use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::hint::black_box;
 
 /// A variable that no longer matches its checksum, with a name for the log.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{0} was damaged in memory")]
 pub struct Damaged(pub &'static str);
-
-impl fmt::Display for Damaged {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{} was damaged in memory", self.0)
-    }
-}
-
-impl std::error::Error for Damaged {}
 
 impl From<Damaged> for std::io::Error {
     fn from(damaged: Damaged) -> std::io::Error {

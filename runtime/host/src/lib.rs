@@ -12,7 +12,8 @@
 //! | `commit.rs` | an output waits for exactly the changes before it |
 //! | `deferred.rs` | volatile changes that nobody waits for are saved late, and only their last values |
 //! | `records/` | an idle process saves next to nothing |
-//! | `compact.rs`, `merge.rs` | the log stays bounded while processes go on |
+//! | `compact.rs` | a process comes back from its snapshot and the log, or the damage is named |
+//! | `merge.rs` | the log stays bounded while processes go on |
 //! | `verify.rs` | damage to the files is found before a restart needs them |
 //! | `clock.rs` | elapsed time keeps advancing across restarts |
 //! | `control.rs`, `seeking.rs` | every host exchanges the same messages with its processes |

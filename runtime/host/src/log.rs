@@ -16,7 +16,6 @@ use crate::disk::Disk;
 use crate::guard::Damaged;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
-use std::fmt;
 use std::io::{self, BufReader, ErrorKind, Read};
 
 pub use crate::segment::Segment;
@@ -48,9 +47,10 @@ pub fn mark(synced: u64) -> [u8; 12] {
 }
 
 /// Why a log or a snapshot cannot be used.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
 pub enum Unusable {
     /// Records that were synced are damaged or cut off.
+    #[error("`{file}` is damaged{}", place_of_damage(*.offset))]
     Damaged {
         /// The file.
         file: String,
@@ -58,46 +58,38 @@ pub enum Unusable {
         offset: usize,
     },
     /// Records that were synced are missing at the end of a file.
+    #[error(
+        "`{0}` ends before the last record that was synced: it was cut, or a later file is missing"
+    )]
     Cut(String),
     /// What was read from a file was damaged in memory afterwards.
+    #[error("what was read from `{0}` was damaged in memory; start the node again")]
     Memory(String),
     /// A file is gone.
+    #[error("`{0}` is missing")]
     Missing(String),
     /// It was written by another version of pasc.
+    #[error("`{0}` was written by another version of pasc")]
     Version(String),
     /// A file cannot be read or written.
-    Io(String, io::Error),
+    #[error("{prefix}{1}", prefix = blame(.0))]
+    Io(String, #[source] io::Error),
 }
 
-impl fmt::Display for Unusable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Unusable::Damaged { file, offset: 0 } => write!(f, "`{file}` is damaged"),
-            Unusable::Damaged { file, offset } => {
-                write!(
-                    f,
-                    "`{file}` is damaged at byte {offset}, where records were synced"
-                )
-            }
-            Unusable::Cut(file) => write!(
-                f,
-                "`{file}` ends before the last record that was synced: it was cut, or a later file is missing"
-            ),
-            Unusable::Memory(file) => {
-                write!(
-                    f,
-                    "what was read from `{file}` was damaged in memory; start the node again"
-                )
-            }
-            Unusable::Missing(file) => write!(f, "`{file}` is missing"),
-            Unusable::Version(file) => {
-                write!(f, "`{file}` was written by another version of pasc")
-            }
-            // No single file is to blame, and the caller names the directory.
-            Unusable::Io(file, error) if file == "." => error.fmt(f),
-            Unusable::Io(file, error) => write!(f, "`{file}`: {error}"),
-        }
+/// Damage at the start of a file needs no place.
+fn place_of_damage(offset: usize) -> String {
+    if offset == 0 {
+        return String::new();
     }
+    format!(" at byte {offset}, where records were synced")
+}
+
+/// For `.`, no single file is to blame, and the caller names the directory.
+fn blame(file: &str) -> String {
+    if file == "." {
+        return String::new();
+    }
+    format!("`{file}`: ")
 }
 
 impl Unusable {
@@ -107,26 +99,10 @@ impl Unusable {
     }
 }
 
-impl std::error::Error for Unusable {
-    fn source(&self) -> Option<&(dyn std::error::Error + 'static)> {
-        match self {
-            Unusable::Io(_, error) => Some(error),
-            _ => None,
-        }
-    }
-}
-
 /// The error for a file that is intact, but of another history than the files around it.
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("it comes from another node or another time than the other files")]
 pub struct Foreign;
-
-impl fmt::Display for Foreign {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str("it comes from another node or another time than the other files")
-    }
-}
-
-impl std::error::Error for Foreign {}
 
 pub(crate) fn unreadable(file: &str, error: io::Error) -> Unusable {
     match error.kind() {
@@ -195,23 +171,6 @@ impl Header {
             processes,
             connections: Vec::new(),
         }
-    }
-
-    /// Its bytes.
-    pub fn to_bytes(&self) -> io::Result<Vec<u8>> {
-        let (header, epochs) = (self.clone(), Vec::new());
-        Stored {
-            header,
-            epochs,
-            previous: None,
-            nonce: None,
-        }
-        .to_bytes()
-    }
-
-    /// Whether its file begins with it. A bit may have flipped before it got its CRC.
-    pub fn check<D: Disk>(&self, disk: &D) -> io::Result<()> {
-        Stored::check(disk, self.file, |stored| stored.header == *self)
     }
 }
 
@@ -308,33 +267,18 @@ impl Log {
             .map_or(self.synced, |segment| segment.last)
     }
 
-    /// Hands over the records of a process, in order. An error if one is not there any more: what was read may have been
-    /// damaged in memory since, and a process that came back without it would forget something.
-    pub fn each_record<E: From<Unusable>>(
-        &self,
-        address: &str,
-        mut hand: impl FnMut(&[u8]) -> Result<(), E>,
-    ) -> Result<(), E> {
-        self.segments
-            .iter()
-            .try_for_each(|segment| segment.each_record(address, &mut hand))
-    }
-
-    /// Like [`Log::each_record`], but reads the files again whose batches are no longer in memory.
+    /// Hands over the records of a process, in order. It reads the files again, because their batches are no longer in memory.
     pub(crate) fn replay<E: From<Unusable>>(
         &self,
         disk: &impl Disk,
         address: &str,
         mut hand: impl FnMut(&[u8]) -> Result<(), E>,
     ) -> Result<(), E> {
-        self.segments
-            .iter()
-            .try_for_each(|segment| match segment.is_shed {
-                true => scan_file(disk, segment.header.file, segment.last, |of, record| {
-                    if of == address { hand(record) } else { Ok(()) }
-                }),
-                false => segment.each_record(address, &mut hand),
+        self.segments.iter().try_for_each(|segment| {
+            scan_file(disk, segment.header.file, segment.last, |of, record| {
+                if of == address { hand(record) } else { Ok(()) }
             })
+        })
     }
 
     /// The connections that processes have not been told to be closed.
@@ -399,17 +343,8 @@ impl Log {
         last.map_or(0, |segment| segment.header.file)
     }
 
-    /// Reads all files of the log.
-    pub fn read<D: Disk>(disk: &D) -> Result<Log, Unusable> {
-        Log::read_with(disk, |_| ())
-    }
-
     /// Checks all files of the log, but keeps only what it takes to load processes and to continue.
     pub fn outline<D: Disk>(disk: &D) -> Result<Log, Unusable> {
-        Log::read_with(disk, Segment::shed)
-    }
-
-    fn read_with<D: Disk>(disk: &D, finish: fn(&mut Segment)) -> Result<Log, Unusable> {
         let numbers = numbers(disk, u64::MAX)?;
         let mark = match disk.read(MARK) {
             Ok(bytes) => Some(bytes),
@@ -448,7 +383,7 @@ impl Log {
                 .max(segment.header.after)
                 .max(segment.last.saturating_sub(1));
             segment.check_end(end, log.synced)?;
-            finish(&mut segment);
+            segment.shed();
             log.segments.push(segment);
         }
         Ok(log)

@@ -1,4 +1,4 @@
-//! A disk in memory, for simulated backups and for tests. It can fail and lose power.
+//! A disk in memory, for the tests of several crates. It can fail and lose power.
 
 use crate::disk::{Append, Disk};
 use std::cell::{Cell, RefCell};
@@ -76,19 +76,6 @@ impl Memory {
             }
             file.content.truncate(file.synced);
         }
-    }
-
-    /// Cuts a file off.
-    pub fn cut(&self, name: &str, length: usize) {
-        if let Some(file) = self.files.borrow_mut().get_mut(name) {
-            file.content.truncate(length);
-        }
-    }
-
-    /// Removes a file.
-    pub fn remove(&self, name: &str) -> io::Result<()> {
-        let removed = self.files.borrow_mut().remove(name);
-        removed.map(drop).ok_or(ErrorKind::NotFound.into())
     }
 
     fn work(&self) -> io::Result<()> {

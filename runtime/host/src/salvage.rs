@@ -33,7 +33,6 @@ fn is_unreadable(error: &io::Error) -> bool {
 
 /// The intact beginning of a log.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Salvage {
     /// The batches before the first damage.
     pub log: Log,
@@ -43,16 +42,8 @@ pub struct Salvage {
 
 impl Salvage {
     /// Reads whatever files there are. It fails only if something other than damage is in the way.
-    pub fn read(disk: &impl Disk) -> Result<Salvage, Unusable> {
-        Salvage::read_with(disk, |_| ())
-    }
-
-    /// Like [`Log::outline`].
+    /// Like [`Log::outline`], it keeps only what it takes to load processes.
     pub fn outline(disk: &impl Disk) -> Result<Salvage, Unusable> {
-        Salvage::read_with(disk, Segment::shed)
-    }
-
-    fn read_with(disk: &impl Disk, finish: fn(&mut Segment)) -> Result<Salvage, Unusable> {
         let mut salvage = Salvage {
             log: Log::default(),
             newest: mark::synced(&read_until_damage(disk, MARK)?).unwrap_or(0),
@@ -80,7 +71,7 @@ impl Salvage {
                     || !previous.precedes(&stored);
                 if !is_broken {
                     previous.end_at(after);
-                    finish(previous);
+                    previous.shed();
                 }
             }
             if !is_broken {
@@ -88,7 +79,9 @@ impl Salvage {
                 salvage.log.segments.push(segment);
             }
         }
-        salvage.log.segments.last_mut().into_iter().for_each(finish);
+        if let Some(last) = salvage.log.segments.last_mut() {
+            last.shed();
+        }
         salvage.log.synced = salvage.log.last();
         Ok(salvage)
     }

@@ -1,6 +1,6 @@
 //! One file of a log that has been read.
 
-use crate::batch::{Entry, Sealed};
+use crate::batch::Sealed;
 use crate::log::{Header, Stored, Unusable, crc_at_end, name};
 use std::collections::BTreeSet;
 
@@ -14,7 +14,6 @@ pub struct Segment {
     pub(crate) checksum: u32,
     /// How many bytes of the file count.
     pub(crate) length: usize,
-    pub(crate) is_shed: bool,
     bytes: Vec<u8>,
     /// Where the batches that count begin and end.
     batches: std::ops::Range<usize>,
@@ -38,7 +37,6 @@ impl Segment {
             epochs: stored.epochs,
             checksum: crc_at_end(&bytes[..start]),
             length: at,
-            is_shed: false,
             bytes,
             batches: start..at,
             last,
@@ -81,34 +79,8 @@ impl Segment {
             batch.track(&mut epochs, &mut open);
         }
         (self.epochs, self.header.connections) = (epochs, Vec::from_iter(open));
-        (self.batches, self.bytes, self.is_shed) = (0..kept.len(), kept, true);
-    }
-
-    pub(crate) fn each_record<E: From<Unusable>>(
-        &self,
-        address: &str,
-        mut hand: impl FnMut(&[u8]) -> Result<(), E>,
-    ) -> Result<(), E> {
-        let own = self
-            .header
-            .processes
-            .iter()
-            .position(|known| known == address);
-        let mut last = self.header.after;
-        for batch in self.batches() {
-            last = batch.number;
-            for (of, entry) in batch.entries() {
-                if let Entry::Record(record) = entry
-                    && Some(of) == own
-                {
-                    hand(record)?;
-                }
-            }
-        }
-        match last == self.last {
-            true => Ok(()),
-            false => Err(Unusable::Memory(name(self.header.file)).into()),
-        }
+        self.batches = 0..kept.len();
+        self.bytes = kept;
     }
 
     /// Drops the batches after this one, which the next file repeats.
@@ -126,31 +98,5 @@ impl Segment {
             rest = &rest[batch.bytes.len()..];
             Some(batch)
         })
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    #![allow(clippy::unwrap_used)]
-    use super::*;
-    use crate::batch::Batch;
-
-    #[test]
-    fn a_log_that_is_damaged_after_it_was_read_is_not_taken_for_a_shorter_one() {
-        let mut bytes = Header::new(1, 0, vec!["p".to_owned()]).to_bytes().unwrap();
-        for number in 1..=3 {
-            let mut batch = Batch::default();
-            batch.push(0, Entry::Opened(number));
-            bytes.extend_from_slice(batch.seal(number));
-        }
-        let (header, start) = Stored::parse(&bytes).unwrap();
-        let mut segment = Segment::read(header, start, bytes, None);
-        let none = |_: &[u8]| Ok::<(), Unusable>(());
-        assert!(segment.each_record("p", none).is_ok());
-        *segment.bytes.last_mut().unwrap() ^= 1;
-        assert!(matches!(
-            segment.each_record("p", none),
-            Err(Unusable::Memory(_))
-        ));
     }
 }

@@ -61,13 +61,16 @@ pub struct Beginning {
 }
 
 impl Beginning {
-    /// See [`Store::begin`]. The last argument is the number of the file, and a random number for its header.
+    /// Begins a new file after a log that was recovered. The last batch may have been written and never synced, and a sync that
+    /// failed before may have left it in memory alone; so the new file repeats it.
+    ///
+    /// With a `run`, the host must also call [`Store::sync_mark`] and [`Store::stop`]. The last argument is the number of the file, and a random number for its header.
     pub fn new(
         log: &Log,
         processes: Vec<String>,
         connections: Vec<(usize, u64)>,
         run: Option<Run>,
-        (file, nonce): (u64, Option<u64>),
+        (file, nonce): (u64, u64),
     ) -> Result<Beginning, Unusable> {
         let last = log.last();
         let synced = log.synced.min(last);
@@ -80,7 +83,7 @@ impl Beginning {
                 ..Header::new(file, synced, processes)
             },
             previous: log.segments.last().map(|segment| segment.checksum),
-            nonce,
+            nonce: Some(nonce),
         };
         let mut bytes = stored.to_bytes().map_err(failed)?;
         let checksum = Guarded::new("the header of the log", crc_at_end(&bytes));
@@ -185,33 +188,6 @@ pub struct Store<D: Disk> {
 }
 
 impl<D: Disk> Store<D> {
-    /// Begins a new file after a log that was recovered. The last batch may have been written and never synced,
-    /// and a sync that failed before may have left it in memory alone; so the new file repeats it.
-    pub fn begin(
-        disk: D,
-        log: &Log,
-        processes: Vec<String>,
-        connections: Vec<(usize, u64)>,
-    ) -> Result<Store<D>, Unusable> {
-        Store::begin_run(disk, log, processes, connections, None)
-    }
-
-    /// Like [`Store::begin`]. With a `run`, the host must also call [`Store::sync_mark`] and [`Store::stop`].
-    pub fn begin_run(
-        disk: D,
-        log: &Log,
-        processes: Vec<String>,
-        connections: Vec<(usize, u64)>,
-        run: Option<Run>,
-    ) -> Result<Store<D>, Unusable> {
-        let beginning = Beginning::new(log, processes, connections, run, (log.newest() + 1, None))?;
-        create(&disk, &beginning.stored, &beginning.bytes)
-            .map_err(|error| Unusable::Io(beginning.name(), error))?;
-        disk.replace(MARK, &beginning.mark())
-            .map_err(|error| Unusable::Io(MARK.to_owned(), error))?;
-        beginning.open(disk)
-    }
-
     fn mark_bytes(&self, is_cached: bool) -> Vec<u8> {
         mark_of(self.last, !self.before, self.run, is_cached)
     }

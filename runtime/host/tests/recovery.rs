@@ -7,20 +7,23 @@
 )]
 
 use pasc_host::batch::{Batch, Entry};
-use pasc_host::compact::{Origin, compact, load, restore, rewrite, write_snapshot};
+use pasc_host::compact::{Lost, Origin, check_snapshot, check_snapshots_reach, load};
 use pasc_host::config::ModeName;
-use pasc_host::disk::{Check, Disk};
-use pasc_host::log::{Log, MARK, SPARE, Unusable, name};
+use pasc_host::disk::Disk;
+use pasc_host::log::{Log, MARK, SPARE, Unusable, name, number_of};
 use pasc_host::machine::{End, Machine};
 use pasc_host::mark::{Cache, is_end_certain};
 use pasc_host::memory::Memory;
+use pasc_host::merge::{self, Merge};
 use pasc_host::process::Hosted;
 use pasc_host::salvage::{Salvage, is_damage};
-use pasc_host::store::{Run, Store};
+use pasc_host::store::{Beginning, Run, Store};
 use pasc_lang::SourceFile;
 use pasc_vm::Value;
 use pasc_vm::frame::{Header, build};
 use pasc_vm::process::{self, Options};
+use pasc_vm::record::stream::Image;
+use std::error::Error;
 use std::io;
 
 const SOURCE: &str = "
@@ -51,21 +54,25 @@ struct Host {
 impl Host {
     /// Begins, or goes on where the last one ended. The error is what a user is told.
     fn start(disk: &Memory, origin: &Origin) -> Result<Host, String> {
-        Host::start_in(disk, origin, None)
+        Host::start_in(disk, origin, None).map_err(|error| error.to_string())
     }
 
     /// With a cache, it keeps the mark of a running host.
-    fn start_in(disk: &Memory, origin: &Origin, cache: Option<Cache>) -> Result<Host, String> {
-        let mut log = Log::read(disk).map_err(|error| error.to_string())?;
+    fn start_in(
+        disk: &Memory,
+        origin: &Origin,
+        cache: Option<Cache>,
+    ) -> Result<Host, Box<dyn Error>> {
+        let mut log = Log::outline(disk)?;
         if log.segments.is_empty() {
             log = Log::new(u64::MAX);
         }
         let machine = if log.knows("sum") {
-            restore(disk, &log, origin).map_err(|error| error.to_string())?
+            load(disk, &log, origin)?.0
         } else {
             let mut machine =
                 Machine::start(origin.mode, &origin.program, &origin.options).unwrap();
-            write_snapshot(disk, "sum", &mut machine).map_err(|error| error.to_string())?;
+            disk.replace("snapshot-sum", &machine.snapshot().unwrap())?;
             machine
         };
         let addresses = vec!["sum".to_owned()];
@@ -74,10 +81,13 @@ impl Host {
             cache,
             is_end_certain,
         });
-        let store = Store::begin_run(disk.clone(), &log, addresses, Vec::new(), run);
+        let beginning = Beginning::new(&log, addresses, Vec::new(), run, (log.newest() + 1, 0))?;
+        let is_right = |file: &mut dyn io::Read| beginning.is_right(disk, file);
+        disk.replace_checked(&beginning.name(), &beginning.bytes, &is_right)?;
+        disk.replace(MARK, &beginning.mark())?;
         Ok(Host {
             process: Hosted::new(machine).unwrap(),
-            store: store.map_err(|error| error.to_string())?,
+            store: beginning.open(disk.clone())?,
         })
     }
 
@@ -106,6 +116,28 @@ impl Host {
     fn sum(&mut self) -> i64 {
         sum_of(self.process.machine())
     }
+}
+
+/// Merges the log's files before `before` into the snapshot, in the steps that a node takes. The last of them is kept for reuse.
+fn compact(disk: &Memory, origin: &Origin, before: u64) -> Result<(), Box<dyn Error>> {
+    disk.replace("snapshot-sum", &merged(disk, origin, before)?)?;
+    check_snapshot(disk, "sum")?;
+    check_snapshots_reach(disk, before)?;
+    for file in disk.list()? {
+        if number_of(&file).is_some_and(|number| number < before) {
+            disk.rename(&file, SPARE)?;
+        }
+    }
+    Ok(())
+}
+
+fn merged(disk: &Memory, origin: &Origin, before: u64) -> Result<Vec<u8>, Lost> {
+    let origins = std::slice::from_ref(origin);
+    let planned = merge::plan(disk, origins, before)?[0];
+    let merge = Merge::of_all(disk, origins, before)?.remove(0);
+    let mut snapshot = Vec::new();
+    merge.write(&mut snapshot, planned)?;
+    Ok(snapshot)
 }
 
 fn sum_of(machine: &mut Machine) -> i64 {
@@ -251,7 +283,7 @@ fn a_log_is_compacted_while_the_process_goes_on() {
     host.add(&origin).unwrap();
     let file = host.store.rotate(Vec::new()).unwrap();
     host.add(&origin).unwrap();
-    compact(&disk, std::slice::from_ref(&origin), file).unwrap();
+    compact(&disk, &origin, file).unwrap();
     let left = disk.list().unwrap();
     assert_eq!(left, [&name(file), "snapshot-sum", SPARE, MARK]);
     host.add(&origin).unwrap();
@@ -268,23 +300,25 @@ fn compaction_writes_the_snapshot_that_the_process_would_write() {
     }
     let old = disk.read("snapshot-sum").unwrap();
     let file = host.store.rotate(Vec::new()).unwrap();
-    compact(&disk, std::slice::from_ref(&origin), file).unwrap();
-    let new = disk.read("snapshot-sum").unwrap();
-    assert!(new.len() > old.len());
-    assert_eq!(new, host.process.machine().snapshot().unwrap());
+    let new = merged(&disk, &origin, file).unwrap();
+    let words = |mut snapshot: &[u8]| Image::read(&mut snapshot).unwrap().words.to_vec();
+    assert!(words(&new).len() > words(&old).len());
+    assert_eq!(
+        words(&new),
+        words(&host.process.machine().snapshot().unwrap())
+    );
 }
 
 #[test]
-fn compaction_changes_nothing_if_a_file_is_damaged() {
+fn a_merge_names_a_damaged_file() {
     let (origin, disk, _) = used();
     for damaged in [name(1), "snapshot-sum".to_owned()] {
         for at in 0..disk.files()[&damaged].len() {
             let mut files = disk.files();
             files.get_mut(&damaged).unwrap()[at] ^= 1 << (at % 8);
-            let disk = Memory::of(files.clone());
-            let error = compact(&disk, std::slice::from_ref(&origin), 2).unwrap_err();
+            let disk = Memory::of(files);
+            let error = merged(&disk, &origin, 2).unwrap_err();
             assert!(error.to_string().contains(&damaged), "{error}");
-            assert_eq!(disk.files(), files);
         }
     }
 }
@@ -293,10 +327,10 @@ fn compaction_changes_nothing_if_a_file_is_damaged() {
 fn compaction_can_be_repeated_after_a_crash() {
     let (origin, disk, answered) = used();
     let log = disk.read(&name(1)).unwrap();
-    compact(&disk, std::slice::from_ref(&origin), 2).unwrap();
+    compact(&disk, &origin, 2).unwrap();
     // The snapshot was replaced, but the log was not removed yet.
     disk.replace(&name(1), &log).unwrap();
-    compact(&disk, std::slice::from_ref(&origin), 2).unwrap();
+    compact(&disk, &origin, 2).unwrap();
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered);
 }
 
@@ -310,7 +344,7 @@ fn reuse_files(disk: &Memory, origin: &Origin, answered: &mut i64) -> Option<()>
         }
         if count > 2 {
             let file = host.store.rotate(Vec::new()).ok()?;
-            compact(disk, std::slice::from_ref(origin), file).ok()?;
+            compact(disk, origin, file).ok()?;
         }
     }
     Some(())
@@ -346,7 +380,7 @@ fn reusing_files_costs_no_answer_wherever_the_disk_fails() {
 fn damage_in_a_reused_file_matters_only_in_the_new_part() {
     let (origin, disk, mut answered) = (origin(), Memory::default(), 0);
     reuse_files(&disk, &origin, &mut answered).unwrap();
-    let new = Log::read(&disk).unwrap().length() as usize;
+    let new = Log::outline(&disk).unwrap().length() as usize;
     let whole = disk.files()[&name(4)].len();
     assert!(whole > new);
     for at in 0..whole {
@@ -358,7 +392,7 @@ fn damage_in_a_reused_file_matters_only_in_the_new_part() {
 }
 
 fn is_certain(disk: &Memory, cache: Option<Cache>) -> bool {
-    is_end_certain(disk, &Log::read(disk).unwrap(), cache)
+    is_end_certain(disk, &Log::outline(disk).unwrap(), cache)
 }
 
 #[test]
@@ -398,40 +432,46 @@ fn a_lost_end_is_refused_or_doubted_after_a_power_cut() {
         let mut files = disk.files();
         files.get_mut(&name(1)).unwrap()[length..].fill(0);
         let disk = Memory::of(files);
-        let is_certain = Log::read(&disk).map(|log| is_end_certain(&disk, &log, cache));
+        let is_certain = Log::outline(&disk).map(|log| is_end_certain(&disk, &log, cache));
         assert_eq!(is_certain.ok(), (length >= marked).then_some(false));
     }
 }
 
 #[test]
 fn salvage_keeps_every_batch_before_the_damage() {
-    let (origin, disk, answered) = used();
-    let (files, log) = (disk.files(), Log::read(&disk).unwrap());
-    let mut before = 0;
-    for segment in &log.segments {
-        let name = name(segment.header.file);
-        let lengths: Vec<_> = segment.batches().map(|batch| batch.bytes.len()).collect();
-        let header = files[&name].len() - lengths.iter().sum::<usize>();
+    let origin = origin();
+    let disk = Memory::default();
+    // The file and the offset at which each batch ends.
+    let mut ends = Vec::new();
+    for _ in 0..2 {
+        let mut host = Host::start(&disk, &origin).unwrap();
+        for _ in 0..3 {
+            host.add(&origin).unwrap();
+            ends.push((host.store.file(), host.store.length() as usize));
+        }
+    }
+    let answered = ends.len() as i64;
+    let files = disk.files();
+    for file in [1, 2] {
+        let name = name(file);
         for at in 0..files[&name].len() {
-            let ends = (1..=lengths.len()).map(|count| lengths[..count].iter().sum::<usize>());
-            let expected = before + ends.filter(|end| header + end <= at).count() as i64;
+            let expected = ends.iter().filter(|end| **end <= (file, at)).count() as i64;
             let mut files = files.clone();
             files.get_mut(&name).unwrap()[at] ^= 1 << (at % 8);
             let disk = Memory::of(files);
-            let mut salvage = Salvage::read(&disk).unwrap();
+            let mut salvage = Salvage::outline(&disk).unwrap();
             let mut machines = salvage.load(&disk, &[("sum", origin.clone())]).unwrap();
             assert_eq!(sum_of(&mut machines[0]), expected, "{name}, byte {at}");
             let lost = salvage.lost_batches().unwrap_or(answered as u64);
             assert_eq!(lost as i64, answered - expected, "{name}, byte {at}");
         }
-        before += lengths.len() as i64;
     }
 }
 
 #[test]
 fn any_flipped_bit_of_a_snapshot_counts_as_damage() {
     let (origin, disk, _) = used();
-    let (files, log) = (disk.files(), Log::read(&disk).unwrap());
+    let (files, log) = (disk.files(), Log::outline(&disk).unwrap());
     for bit in 0..8 * files["snapshot-sum"].len() {
         let mut files = files.clone();
         files.get_mut("snapshot-sum").unwrap()[bit / 8] ^= 1 << (bit % 8);
@@ -440,49 +480,15 @@ fn any_flipped_bit_of_a_snapshot_counts_as_damage() {
     }
 }
 
-/// Claims to have replaced files, as code does that a fault makes return early.
-#[derive(Clone)]
-struct SkipsReplacing(Memory);
-
-impl Disk for SkipsReplacing {
-    type File = <Memory as Disk>::File;
-
-    fn list(&self) -> io::Result<Vec<String>> {
-        self.0.list()
-    }
-
-    fn reader(&self, name: &str) -> io::Result<impl io::Read> {
-        self.0.reader(name)
-    }
-
-    fn replace(&self, _: &str, _: &[u8]) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn replace_checked(&self, _: &str, _: &[u8], _: Check) -> io::Result<()> {
-        Ok(())
-    }
-
-    fn rename(&self, from: &str, to: &str) -> io::Result<()> {
-        self.0.rename(from, to)
-    }
-
-    fn open(&self, name: &str, offset: usize) -> io::Result<Self::File> {
-        self.0.open(name, offset)
-    }
-}
-
 #[test]
-fn the_log_stays_if_a_snapshot_was_not_really_replaced() {
-    let (origin, disk, answered) = used();
+fn the_log_is_needed_until_the_snapshot_was_really_replaced() {
+    let (origin, disk, _) = used();
     let mut host = Host::start(&disk, &origin).unwrap();
     let before = host.store.rotate(Vec::new()).unwrap();
-    let faulty = SkipsReplacing(disk.clone());
-    assert!(compact(&faulty, std::slice::from_ref(&origin), before).is_err());
-    let snapshot = host.process.machine().snapshot().unwrap();
-    assert!(rewrite(&faulty, &[("sum".to_owned(), snapshot)], before).is_err());
-    assert!(rewrite(&disk, &[], before).is_err());
-    assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered);
+    let snapshot = merged(&disk, &origin, before).unwrap();
+    assert!(check_snapshots_reach(&disk, before).is_err());
+    disk.replace("snapshot-sum", &snapshot).unwrap();
+    assert!(check_snapshots_reach(&disk, before).is_ok());
 }
 
 #[test]
@@ -494,7 +500,7 @@ fn a_log_is_compacted_right_after_a_start_that_repeats_a_batch() {
     host.add(&origin).unwrap();
     disk.replace(MARK, &mark).unwrap();
     let file = Host::start(&disk, &origin).unwrap().store.file();
-    compact(&disk, std::slice::from_ref(&origin), file).unwrap();
+    compact(&disk, &origin, file).unwrap();
     assert_eq!(Host::start(&disk, &origin).unwrap().sum(), answered + 1);
 }
 

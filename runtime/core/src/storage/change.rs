@@ -186,7 +186,7 @@ impl Change {
                 .filter(|it| !it.is_empty())
                 .map(|address| snapshot_name(address)),
         );
-        let file = (newest + 1, Some(files.system().random()));
+        let file = (newest + 1, files.system().random());
         let beginning = Beginning::new(log, processes, connections, run, file).map_err(into_io)?;
         self.put(&beginning.name(), &beginning.bytes, &|file| {
             beginning.is_right(&files, file)

@@ -235,8 +235,9 @@ mod tests {
     use pasc_core::storage::files::Files;
     use pasc_core::storage::witness::Witness;
     use pasc_host::batch::{Batch, Entry};
-    use pasc_host::log::Log;
-    use pasc_host::store::Store;
+    use pasc_host::disk::Disk;
+    use pasc_host::log::{Log, MARK};
+    use pasc_host::store::Beginning;
 
     #[test]
     fn an_empty_directory_does_not_block_the_name_of_a_file() {
@@ -255,7 +256,10 @@ mod tests {
         std::fs::create_dir_all(&directory).unwrap();
         let files = Files::new(&crate::system::offline(), &directory);
         let processes = vec!["p".to_owned()];
-        let mut store = Store::begin(files.clone(), &Log::new(7), processes, Vec::new()).unwrap();
+        let beginning = Beginning::new(&Log::new(7), processes, Vec::new(), None, (1, 0)).unwrap();
+        files.replace(&beginning.name(), &beginning.bytes).unwrap();
+        files.replace(MARK, &beginning.mark()).unwrap();
+        let mut store = beginning.open(files.clone()).unwrap();
         let mut witness = Witness::open(&files, &store).unwrap();
         for entries in [1, 1, 0, 3] {
             let mut batch = Batch::default();
