@@ -193,7 +193,7 @@ impl<'s> Cluster<'s> {
             // Nobody listens once the cluster is given up.
             let _ = tell.send(news);
         };
-        let started = start(&self.file, &names[node], &settings, false, tell);
+        let started = start(1, &self.file, &names[node], &settings, false, tell);
         started.map_err(|error| Failed::io(format!("a server cannot be started: {error}")))
     }
 

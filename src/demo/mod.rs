@@ -20,10 +20,11 @@ use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
 use std::fs;
 use std::io::{self, IsTerminal};
 use std::iter::Peekable;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
+use tempfile::TempDir;
 
 /// How long somebody needs to read what is shown at first, and what follows a key.
 const INTRODUCTION: Duration = Duration::from_secs(4);
@@ -48,8 +49,8 @@ pub(crate) fn run(
         // Without it, files of the demo stay behind after a signal.
         let _ = signal_hook::flag::register(signal, is_over.clone());
     }
-    let folder = Folder::create()?;
-    let file = folder.0.join("demo.toml");
+    let folder = create_folder().map_err(|error| Failed::write("a temporary folder", &error))?;
+    let file = folder.path().join("demo.toml");
     let plan = Arc::new(read_plan(&file)?);
     let side = |title, mode| -> Result<Side, Failed> {
         let network = Network::new(plan.members.nodes.len()).map_err(Failed::io)?;
@@ -166,24 +167,9 @@ fn explain(fault: Fault) -> [String; 2] {
     [first, second.to_owned()]
 }
 
-/// A folder with the files of the cluster, removed at the end.
-struct Folder(PathBuf);
-
-impl Folder {
-    fn create() -> Result<Folder, Failed> {
-        let path = std::env::temp_dir().join(format!("pasc-demo-{}", std::process::id()));
-        let failed = |path: &Path, error: &io::Error| Failed::write(path.display(), error);
-        fs::create_dir(&path).map_err(|error| failed(&path, &error))?;
-        let folder = Folder(path);
-        let path = folder.0.join("demo.toml");
-        fs::write(&path, include_str!("demo.toml")).map_err(|error| failed(&path, &error))?;
-        Ok(folder)
-    }
-}
-
-impl Drop for Folder {
-    fn drop(&mut self) {
-        // What stays is in a folder that the system cleans.
-        let _ = fs::remove_dir_all(&self.0);
-    }
+/// A temporary folder with the file of the cluster.
+fn create_folder() -> io::Result<TempDir> {
+    let folder = TempDir::with_prefix("pasc-demo-")?;
+    fs::write(folder.path().join("demo.toml"), include_str!("demo.toml"))?;
+    Ok(folder)
 }

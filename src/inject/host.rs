@@ -55,8 +55,7 @@ fn settings(args: &InjectArgs) -> Result<Settings, Failed> {
     let [mode] = args.mode[..] else {
         return Err(Failed::usage("`--level host` tests one mode at a time"));
     };
-    let mut settings = Settings::new(executable(args)?, mode);
-    settings.is_member = match args.campaign.as_deref() {
+    let is_member = match args.campaign.as_deref() {
         None | Some("single") => false,
         Some("member" | "service") => true,
         Some(_) => {
@@ -65,17 +64,23 @@ fn settings(args: &InjectArgs) -> Result<Settings, Failed> {
             ));
         }
     };
-    settings.is_service = args.campaign.as_deref() == Some("service");
+    let mut only = None;
     if let Some(name) = &args.only {
         let found = Target::ALL.iter().find(|(_, known, _)| known == name);
         let names = Target::ALL.map(|(_, name, _)| name).join(", ");
         let why = format!("with `--level host`, `--only` is one of {names}");
-        settings.only = Some(found.ok_or(Failed::usage(why))?.0);
+        only = Some(found.ok_or(Failed::usage(why))?.0);
     }
-    settings.seed = args.seed.unwrap_or(0);
     let processors = std::thread::available_parallelism().map_or(1, usize::from);
-    settings.threads = args.threads.map_or(processors, usize::from);
-    Ok(settings)
+    Ok(Settings {
+        executable: executable(args)?,
+        mode,
+        is_member,
+        is_service: args.campaign.as_deref() == Some("service"),
+        only,
+        seed: args.seed.unwrap_or(0),
+        threads: args.threads.map_or(processors, usize::from),
+    })
 }
 
 /// A row for each outcome, and a column for each target.

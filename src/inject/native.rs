@@ -97,8 +97,7 @@ fn campaign(target: &Target, settings: &Settings, setup: Setup) -> Result<Vec<Re
             }
         });
     };
-    let reports =
-        pasc_inject::native::run_in(target, settings, setup, &progress).map_err(failed)?;
+    let reports = pasc_inject::native::run(target, settings, setup, &progress).map_err(failed)?;
     for report in &reports {
         let rate = match report.faults_per_second {
             Some(rate) => format!("{rate:.0} a second"),
@@ -204,8 +203,7 @@ pub(super) fn failed(error: NativeError) -> Failed {
 
 /// Injects one fault; whether it was silent.
 fn replay(target: &Target, settings: &Settings, setup: Setup, fault: &str) -> Result<bool, Failed> {
-    let replayed =
-        pasc_inject::native::replay_in(target, settings, setup, fault).map_err(failed)?;
+    let replayed = pasc_inject::native::replay(target, settings, setup, fault).map_err(failed)?;
     let is_silent = say_outcome(settings.mode.label(), replayed.outcome);
     replayed.story.iter().for_each(say);
     Ok(is_silent)

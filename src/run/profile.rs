@@ -51,7 +51,7 @@ pub(crate) fn profile(args: &ProfileArgs) -> Result<Code, Failed> {
         seed: args.seed,
     };
     let (subject, inputs) = studied.workload()?;
-    let profile = Profile::of_inputs(&subject, &inputs, args.mode, args.skip)?;
+    let profile = Profile::measure(&subject, &inputs, args.mode, args.skip)?;
     print(profile.tables(args.top))?;
     if let Some(path) = &args.json {
         whole_file(path, profile.json().as_bytes())?;

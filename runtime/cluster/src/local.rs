@@ -35,7 +35,7 @@ pub fn run_all(
             let event = line.map_or(Event::Ended(index), |line| Event::Line(index, line));
             let _ = events.send(event);
         };
-        match start_one_of(names.len(), cluster, name, settings, insecure, tell) {
+        match start(names.len(), cluster, name, settings, insecure, tell) {
             Ok(node) => nodes.push(node),
             Err(error) => {
                 stop(&mut nodes);
@@ -76,19 +76,8 @@ pub fn run_all(
 }
 
 /// Starts a node as a process of its own, which stops once its stdin is closed. `tell` gets each line that it writes,
-/// and nothing at its end.
+/// and nothing at its end. The node shares its memory limit with others, and gets one part in `nodes`.
 pub fn start(
-    cluster: &Path,
-    name: &str,
-    settings: &[String],
-    insecure: bool,
-    tell: impl FnMut(Option<String>) + Send + 'static,
-) -> std::io::Result<Child> {
-    start_one_of(1, cluster, name, settings, insecure, tell)
-}
-
-/// Like [`start`], for a node that shares its memory limit: it gets one part in `nodes`.
-fn start_one_of(
     nodes: usize,
     cluster: &Path,
     name: &str,

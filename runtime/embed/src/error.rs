@@ -3,42 +3,35 @@
 use std::fmt;
 
 /// Why a start or a call failed. Each variant says whether the call took effect.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum Error {
     /// The program, a setting or the directory cannot be used.
+    #[error("{0}")]
     Start(String),
     /// A Rust type or a request does not fit the program. The state is unchanged.
+    #[error("{0}")]
     Mismatch(String),
     /// No handler accepted the request, or its handler failed. The state is unchanged. To tell the [causes](crate::Cause) apart, use
     /// `try_call` or `try_send`.
+    #[error("{0}")]
     Rejected(String),
     /// The call took effect, but the handler sent nothing to the caller.
+    #[error("the handler ran, but did not reply")]
     NoReply,
     /// The handler took effect, but its message does not fit the type of the replies.
+    #[error("unexpected reply: {0}")]
     UnexpectedReply(String),
     /// Corruption was detected, or the handle stopped during the call. The call may or may not have taken effect.
+    #[error("the outcome of the call is unknown: {0}")]
     Interrupted(String),
     /// The handle has stopped for good. The call was not made.
+    #[error("the program has stopped: {0}")]
     Stopped(String),
     /// This many events were dropped, because nobody took them in time.
+    #[error("{0} events were dropped")]
     Lagged(u64),
 }
-
-impl fmt::Display for Error {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Error::Start(text) | Error::Mismatch(text) | Error::Rejected(text) => f.write_str(text),
-            Error::NoReply => f.write_str("the handler ran, but did not reply"),
-            Error::UnexpectedReply(text) => write!(f, "unexpected reply: {text}"),
-            Error::Interrupted(text) => write!(f, "the outcome of the call is unknown: {text}"),
-            Error::Stopped(text) => write!(f, "the program has stopped: {text}"),
-            Error::Lagged(count) => write!(f, "{count} events were dropped"),
-        }
-    }
-}
-
-impl std::error::Error for Error {}
 
 impl Error {
     pub(crate) fn start(cause: impl fmt::Display) -> Error {

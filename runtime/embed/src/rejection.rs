@@ -2,12 +2,12 @@
 
 use crate::error::Error;
 use pasc_host::embedded::{self, Problem};
-use std::fmt;
 
 /// A request that no handler has completed. The state is unchanged.
 ///
 /// `try_call` and `try_send` return it. `call` and `send` turn it into [`Error::Rejected`].
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{text}")]
 #[non_exhaustive]
 pub struct Rejection {
     /// What kind of rejection it is.
@@ -42,7 +42,7 @@ pub enum Cause {
 }
 
 impl Rejection {
-    // A `From` would keep the compiler from inferring `Error` in closures that released applications may have.
+    // A `From` would keep the compiler from inferring `Error` in the closures of applications.
     /// The error that `call` returns for it.
     pub fn into_error(self) -> Error {
         Error::Rejected(self.text)
@@ -59,14 +59,6 @@ impl Rejection {
         Rejection { cause, text }
     }
 }
-
-impl fmt::Display for Rejection {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
-}
-
-impl std::error::Error for Rejection {}
 
 /// How the program has answered a request: with the frame of its reply, with none, or with a rejection.
 pub(crate) type Outcome = Result<Option<Vec<u8>>, Rejection>;

@@ -47,15 +47,3 @@ pub use setup::inputs::{InputError, read_inputs};
 pub use setup::presets::{GROWTH, PRESETS, RECOVERY, preset};
 pub use setup::settings::{Happening, ModeName, Progress, Settings};
 pub use setup::workload::{MOST_STEPS, Workload, WorkloadInput};
-
-pub mod kept {
-    pub use crate::framework::resume::open_lines as open;
-}
-
-/// Advances `state`, and returns the next number of its sequence. New code uses [`pasc_vm::seeded`].
-pub fn split_mix(state: &mut u64) -> u64 {
-    let mut random = pasc_vm::seeded::SplitMix64(*state);
-    let word = random.word();
-    *state = random.0;
-    word
-}

@@ -118,15 +118,7 @@ fn anonymous_file() -> io::Result<File> {
 
 #[cfg(not(target_os = "linux"))]
 fn anonymous_file() -> io::Result<File> {
-    use std::os::unix::fs::OpenOptionsExt;
-    let path = env::temp_dir().join(format!("pasc-plan-{}", std::process::id()));
-    let file = File::options()
-        .read(true)
-        .write(true)
-        .create_new(true)
-        .mode(0o600)
-        .open(&path)?;
-    std::fs::remove_file(path).map(|()| file)
+    tempfile::tempfile()
 }
 
 fn load(file: File, length: usize) -> io::Result<Plan> {

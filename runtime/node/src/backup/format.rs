@@ -129,16 +129,9 @@ fn fill(input: &mut dyn Read, bytes: &mut [u8]) -> io::Result<()> {
     })
 }
 
-#[derive(Debug)]
+#[derive(Debug, thiserror::Error)]
+#[error("the backup is damaged")]
 struct WrongBytes;
-
-impl std::fmt::Display for WrongBytes {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.write_str("the backup is damaged")
-    }
-}
-
-impl std::error::Error for WrongBytes {}
 
 /// The error for wrong bytes.
 pub fn damaged() -> io::Error {

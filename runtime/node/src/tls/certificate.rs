@@ -76,7 +76,6 @@ impl NodeName {
 
 /// An X.509 certificate.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Certificate {
     /// Its encoded form.
     pub der: CertificateDer<'static>,

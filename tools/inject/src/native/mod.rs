@@ -47,14 +47,9 @@ pub use error::NativeError;
 pub use report::{Replayed, Report, Silent};
 pub use settings::{INTERPRETER, Only, Part, Preset, Progress, Settings, Setup, Target};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-pub use unsupported::{
-    PROCESS, replay, replay_in, replay_with_repair, run, run_in, run_with_repair, serve,
-};
+pub use unsupported::{PROCESS, replay, run, serve};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub use {
-    campaign::{
-        replay::{replay, replay_in, replay_with_repair},
-        run, run_in, run_with_repair,
-    },
+    campaign::{replay::replay, run},
     child::{PROCESS, serve},
 };

@@ -1,6 +1,5 @@
 //! On systems where no faults can be injected into the processor: a clear error.
 
-use crate::Workload;
 use crate::native::error::NativeError;
 use crate::native::report::{Replayed, Report};
 use crate::native::settings::{Progress, Settings, Setup, Target};
@@ -18,43 +17,13 @@ pub fn serve() -> ExitCode {
 pub fn run(
     _: &Target,
     _: &Settings,
-    _: &(dyn Fn(Progress) + Sync),
-) -> Result<Vec<Report>, NativeError> {
-    Err(NativeError::Unsupported)
-}
-
-/// An error.
-pub fn replay(_: &Target, _: &Settings, _: &str) -> Result<Replayed, NativeError> {
-    Err(NativeError::Unsupported)
-}
-
-pub fn run_with_repair(
-    _: &Target,
-    _: &Settings,
-    _: Option<&Workload>,
-    _: &(dyn Fn(Progress) + Sync),
-) -> Result<Vec<Report>, NativeError> {
-    Err(NativeError::Unsupported)
-}
-
-pub fn replay_with_repair(
-    _: &Target,
-    _: &Settings,
-    _: Option<&Workload>,
-    _: &str,
-) -> Result<Replayed, NativeError> {
-    Err(NativeError::Unsupported)
-}
-
-pub fn run_in(
-    _: &Target,
-    _: &Settings,
     _: Setup,
     _: &(dyn Fn(Progress) + Sync),
 ) -> Result<Vec<Report>, NativeError> {
     Err(NativeError::Unsupported)
 }
 
-pub fn replay_in(_: &Target, _: &Settings, _: Setup, _: &str) -> Result<Replayed, NativeError> {
+/// An error.
+pub fn replay(_: &Target, _: &Settings, _: Setup, _: &str) -> Result<Replayed, NativeError> {
     Err(NativeError::Unsupported)
 }

@@ -17,7 +17,6 @@ use pasc_host::config::ModeName;
 use pasc_run::in_mode;
 use pasc_run::process::Subject;
 use pasc_vm::Program;
-use std::path::Path;
 
 /// The profile of a program on one trace.
 pub struct Profile<'p> {
@@ -27,23 +26,8 @@ pub struct Profile<'p> {
 }
 
 impl<'p> Profile<'p> {
-    /// Runs the trace several times.
-    pub fn measure(subject: &'p Subject, trace: &Path, mode: ModeName) -> Result<Self, Failed> {
-        Profile::measure_after(subject, trace, mode, 0)
-    }
-
-    /// Like [`Profile::measure`], but the first `skipped` inputs only prepare the state.
-    pub fn measure_after(
-        subject: &'p Subject,
-        trace: &Path,
-        mode: ModeName,
-        skipped: usize,
-    ) -> Result<Self, Failed> {
-        Profile::of_inputs(subject, &subject.inputs(trace)?, mode, skipped)
-    }
-
-    /// Like [`Profile::measure_after`], for the inputs that the process gets in some run.
-    pub fn of_inputs(
+    /// Runs the inputs several times. The first `skipped` of them only prepare the state.
+    pub fn measure(
         subject: &'p Subject,
         inputs: &[pasc_traces::Record],
         mode: ModeName,

@@ -14,7 +14,6 @@ mod route;
 mod subject;
 
 use crate::Outcome;
-use crate::Workload;
 use crate::framework::workers::{BLOCK_SIZE, Workers};
 use crate::native::child::protocol::Event;
 use crate::native::error::NativeError;
@@ -44,32 +43,6 @@ const STACK_BYTES: usize = 2 << 20;
 
 /// Runs a campaign, and returns a report for each part. All parts share one reference run.
 pub fn run(
-    target: &Target,
-    settings: &Settings,
-    progress: OnProgress,
-) -> Result<Vec<Report>, NativeError> {
-    run_with_repair(target, settings, None, progress)
-}
-
-/// Like [`run`]. With a workload from [`Workload::with_repair`], the process repairs and meets its old damage.
-pub fn run_with_repair(
-    target: &Target,
-    settings: &Settings,
-    repair: Option<&Workload>,
-    progress: &(dyn Fn(Progress) + Sync),
-) -> Result<Vec<Report>, NativeError> {
-    run_in(
-        target,
-        settings,
-        Setup {
-            repair,
-            two_cores: false,
-        },
-        progress,
-    )
-}
-
-pub fn run_in(
     target: &Target,
     settings: &Settings,
     setup: Setup,

@@ -4,7 +4,6 @@ use super::events::{events, given};
 use super::fault::{Fault, Place, parse};
 use super::reference::{self, Steps};
 use super::subject::Subject;
-use crate::Workload;
 use crate::native::error::NativeError;
 use crate::native::report::Replayed;
 use crate::native::settings::{Settings, Setup, Target};
@@ -22,29 +21,7 @@ const TURNS: usize = 40;
 const MAX_TURNED: usize = 20_000;
 
 /// Lets one fault happen, by its name.
-pub fn replay(target: &Target, settings: &Settings, fault: &str) -> Result<Replayed, NativeError> {
-    replay_with_repair(target, settings, None, fault)
-}
-
-/// Like [`replay`], for a fault from [`run_with_repair`](super::run_with_repair).
-pub fn replay_with_repair(
-    target: &Target,
-    settings: &Settings,
-    repair: Option<&Workload>,
-    fault: &str,
-) -> Result<Replayed, NativeError> {
-    replay_in(
-        target,
-        settings,
-        Setup {
-            repair,
-            two_cores: false,
-        },
-        fault,
-    )
-}
-
-pub fn replay_in(
+pub fn replay(
     target: &Target,
     settings: &Settings,
     setup: Setup,

@@ -47,7 +47,6 @@ const WORKER_STACK_BYTES: usize = 1 << 20;
 
 /// Which nodes to test.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Settings {
     /// The `pasc` executable under test, as an absolute path.
     pub executable: PathBuf,
@@ -66,19 +65,6 @@ pub struct Settings {
 }
 
 impl Settings {
-    /// A single node, all targets, and one run at a time.
-    pub fn new(executable: PathBuf, mode: ModeName) -> Settings {
-        Settings {
-            executable,
-            mode,
-            is_member: false,
-            is_service: false,
-            only: None,
-            seed: 0,
-            threads: 1,
-        }
-    }
-
     /// How many nodes each run has.
     pub fn nodes(&self) -> usize {
         if self.is_member || self.is_service {

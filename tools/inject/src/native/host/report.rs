@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 /// Where a bit flips.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 pub enum Target {
     /// A register just before or after a system call.
     Registers,
@@ -44,7 +43,6 @@ impl Target {
 
 /// The worst that a client saw after a fault, from harmless to worst.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[non_exhaustive]
 #[allow(missing_docs, reason = "`ALL` describes them")]
 pub enum Outcome {
     NoEffect,
@@ -84,7 +82,6 @@ impl Outcome {
 
 /// A fault and what came of it.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub struct Run {
     /// The fault.
     pub fault: Fault,
@@ -100,7 +97,6 @@ pub struct Run {
 
 /// What a campaign found.
 #[derive(Debug, Default)]
-#[non_exhaustive]
 pub struct Report {
     /// The runs with their targets, in the order in which they were drawn.
     pub runs: Vec<(Target, Run)>,
