@@ -82,9 +82,6 @@ LONG = {
     "damage": ["tests/node/disks.py --rounds 10 --seed 2", "tests/node/storage.py conversion memory"],
     "replicated": [
         "tests/services/members.py --rounds 3 --entries 500000",
-        "tests/services/upgrade.py --release 836a23e",
-        "tests/services/upgrade.py --release 7fa589d",
-        "tests/services/upgrade.py --release f147907",
         "tests/services/deploys.py stuck",
         "tests/services/restores.py all_types --entries 1000000",
         "tests/services/payouts.py",
@@ -97,11 +94,6 @@ LONG = {
         "tests/services/work_flips.py",
         "tests/services/work_flips.py --results --flips 2000",
         "tests/services/work_flips.py --mode plain --flips 3000",
-    ],
-    "older-releases": [
-        f"{server}/upgrade.py --seconds 2 --release {commit}"
-        for commit in ("836a23e", "7fa589d", "f147907", "f4d0b75")
-        for server in (ZOOKEEPER, SIMPLEKV)
     ],
     "histories": [f"HISTORY={history} tests/docs/recovery.py" for history in ("grown", "restored")],
     "all-advice": ["tests/advice/follow.py all"],
@@ -180,13 +172,13 @@ STEPS = SHORT | LONG
 
 def needed_release(command: str) -> str | None:
     """The release to build before a script starts, because its sandbox has no network."""
-    if named := re.search(r"--released? ([0-9a-f]{7})", command):
+    if named := re.search(r"--released ([0-9a-f]{7})", command):
         return named[1]
     if "released_addresses" in command:
         return "836a23e"
     if command in SHORT["old-data"] or "dump_flips.py --released" in command:
         return "7fa589d"
-    return released.LAST_RELEASE if "/upgrade.py" in command or "--release" in command else None
+    return released.LAST_RELEASE if "/upgrade.py" in command or "--released" in command else None
 
 
 def passes(command: str, timeout_seconds: int, interrupted: threading.Event) -> bool:

@@ -1,6 +1,5 @@
 """Builds earlier versions of pasc from git's history, into target/released/COMMIT. A binary that is already there is used as it is."""
 
-import argparse
 import contextlib
 import fcntl
 import os
@@ -13,17 +12,14 @@ from typing import NamedTuple
 
 from .sandbox import ROOT
 
-LAST_RELEASE = "736e08d"
+# The only release whose nodes run beside those of this one. Tests use earlier releases only to write data, or as a control.
+LAST_RELEASE = "cbc99bf"
 PROFILE, PROFILE_FOLDER = "release", "release"
 
 
 class Release(NamedTuple):
     binary: str
     servers: Path
-
-
-def add_release(parser: argparse.ArgumentParser) -> None:
-    parser.add_argument("--release", default=LAST_RELEASE, metavar="COMMIT", help="the version to upgrade from [default: %(default)s]")
 
 
 def is_in_history(commit: str) -> bool:
@@ -41,8 +37,9 @@ def release(commit: str = LAST_RELEASE) -> Release:
             extract(commit, source)
         if not binary.exists():
             build(source, binary)
-    # Every release has its servers at this path.
-    return Release(str(binary), source / "examples")
+    # Up to 0.1.1, the servers were among the examples.
+    servers = source / "servers"
+    return Release(str(binary), servers if servers.is_dir() else source / "examples")
 
 
 def extract(commit: str, source: Path) -> None:

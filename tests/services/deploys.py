@@ -242,10 +242,15 @@ def upgrade(_options):
         # The switch begins once these two have the program, and another restart of the third could abort it.
         deploy(members[:2], last.program)
         deploy(members, without)
-        for member in (first, last):
+        for member in members:
             member.stop()
             member.binary = PASC
-            member.start().wait()
+        # One member offers another program, so that the service keeps its stored version for now.
+        members[1].program = without + "message Other {}"
+        for member in members:
+            member.start()
+        for member in members:
+            member.wait()
         wait_until_caught_up(members)
         # This copy has the log only up to the migration, and follows it from there with the new release.
         last.stop()
@@ -253,7 +258,6 @@ def upgrade(_options):
         shutil.copytree(last.directory / "before", last.data)
         last.start().wait()
         assert totals(members) == {700} and "copied the state" not in last.log(), last.log()
-        members[1].binary = PASC
         roll([members[1]], without)
         wait_for("the switch", lambda: all(member.metric("program_waits_for_upgrade") == 0 for member in members))
         deploy(members, EUROS + "message Fixed {}")
@@ -277,6 +281,7 @@ def stuck(options):
         for member in members:
             member.kill()
             member.binary, member.program = PASC, EUROS
+        for member in members:
             member.start()
         assert totals(members) == {7}
         deploy(members, CENTS)

@@ -229,7 +229,7 @@ def staging(hosts, binary=None):
 
 
 def released_addresses(hosts):
-    """`836a23e` has stored addresses without saying in which cluster. It also takes part while a new member joins."""
+    """`836a23e` has stored addresses without saying in which cluster. They still count after the upgrade, when a new member joins."""
     old = release("836a23e").binary
     staging(hosts, old)
     saved, hosts = hosts.all[5].directory / "original", Hosts()
@@ -241,8 +241,10 @@ def released_addresses(hosts):
         second.start()
         first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s")
         second.wait()
-        first.stop()
-        first.binary = current
+        for member in (first, second):
+            member.stop()
+            member.binary = current
+        second.start()
         assert add(first.start()) == 2
         third.start()
         second.pasc("members", CLUSTER, "add", 3, hosts.place(3), "--wait=120s")
@@ -472,10 +474,11 @@ def upgrade(hosts):
         second.pasc("members", CLUSTER, "add", 4, hosts.place(4), "--wait=120s")
         remove(fourth.wait(), 1)
         first.stop()
-        for total, number in enumerate((2, 3, 4), 1):
-            hosts.all[number].stop()
-            hosts.all[number].binary = current
-            assert add(hosts.set(number, range(1, 5)).start().wait()) == total
+        for member in (second, third, fourth):
+            member.stop()
+            member.binary = current
+        upgraded = [hosts.set(number, range(1, 5)).start() for number in (2, 3, 4)]
+        assert [add(member.wait()) for member in upgraded] == [1, 2, 3]
         wait_for("the list", lambda: list(listed(third)) == [2, 3, 4])
         check_quiet([second, third, fourth])
         third.stop()

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades the three members of a service from an earlier release of pasc, one at a time, under writes with idempotency keys.
+"""Upgrades the three members of a service from the last release of pasc, one at a time, under writes with idempotency keys.
 
 The members must stay equal in each mix of releases, and change their rules only once all are upgraded. Old keys must keep their answers.
 Some calls fail inside the standard library, because the state keeps the text of such a failure."""
@@ -10,17 +10,20 @@ import time
 from typing import Any
 
 from harness import PASC, argument_parser, isolate, new_directory, serving, verdict, wait_for, wait_until_caught_up
-from harness.released import add_release, release
+from harness.released import release
 from members import Service, request, token_of, working
 
 PROGRAM = """
 use std.bytes
+use std.decimal
 message Add   {}
 message Fail  {}
 message Read  {}
 message Total { total: int, upgrades: int }
-state { total: int = 0, upgrades: int = 0, short_lists: list<list<int>> = [[0]] }
+state { owed: Decimal = decimal.zero, total: int = 0, upgrades: int = 0, short_lists: list<list<int>> = [[0]] }
 on Add {
+    owed = decimal.mul(decimal.add(owed, decimal.of(1, 0)), decimal.of(99, 2), 6, Rounding.HalfEven)
+    owed = decimal.round(owed, 4, Rounding.Up)
     total += 1
     short_lists.push([total])
     reply Total { total, upgrades }
@@ -29,29 +32,16 @@ on Fail { total = bytes.framed(b"", total + 9).len() }
 on Read { reply Total { total, upgrades } }
 on upgrade { upgrades += 1 }
 """
-# This compiles to instructions and native functions that members of earlier releases do not know.
-INTEREST = """
-owed = decimal.mul(decimal.add(owed, decimal.of(1, 0)), decimal.of(99, 2), 6, Rounding.HalfEven)
-owed = decimal.round(owed, 4, Rounding.Up)
-"""
-WITH_DECIMALS = (
-    PROGRAM.replace("use std.bytes", "use std.bytes\nuse std.decimal")
-    .replace("state { ", "state { owed: Decimal = decimal.zero, ")
-    .replace("on Add {", "on Add {\n" + INTEREST)
-)
 # The members compare their states every second.
 COMPARING_SECONDS = 2.5
 
 
 def main() -> None:
-    parser = argument_parser(__doc__)
-    add_release(parser)
-    commit = parser.parse_args().release
-    old = release(commit)
+    argument_parser(__doc__).parse_args()
+    old = release()
     isolate()
     program = new_directory("program") / "counter.pasc"
-    # That release has no `std.decimal`.
-    program.write_text(PROGRAM if commit == "f147907" else WITH_DECIMALS)
+    program.write_text(PROGRAM)
     with serving(Service(program, count=1).members) as [fresh]:
         latest = wait_for("the version that this pasc builds", lambda: fresh.metric("program_version"))
     service, numbers = Service(program), itertools.count()

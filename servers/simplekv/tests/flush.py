@@ -81,9 +81,9 @@ def flush_and_crash(nodes, count):
 def main():
     parser = argument_parser(__doc__)
     parser.add_argument("--keys", type=int, default=30_000, help="how many keys each flush removes [default: 30000]")
-    parser.add_argument("--release", help="the second node runs this earlier release")
+    parser.add_argument("--released", action="store_true", help="the second node runs the last release")
     options = parser.parse_args()
-    old = release(options.release) if options.release else ()
+    old = release() if options.released else ()
     isolate()
     nodes = cluster()
     nodes[1].install(*old)

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades three nodes from an older version, one at a time, under load from redis-py.
+"""Upgrades three nodes from the last release, one at a time, under load from redis-py.
 
 In every mix of versions, each node must take writes, and receive those of the others: strings, deletions, counters, expiry,
 and the elements of large collections."""
@@ -9,19 +9,16 @@ import contextlib
 import itertools
 import threading
 import time
-import zlib
 
 import redis
 
 from harness import isolate, serving, verdict, wait_for
-from harness.released import add_release, release
+from harness.released import release
 from harness.simplekv import cluster
 
 EXPIRY_DATE = int(time.time()) + 86_400
 # Enough for shards.
 MANY = [f"{{tag}}{n}" for n in range(3000)]
-# An earlier release stores a key with its CRC in front, so each of these looks like another stored key.
-LOOKALIKES = {zlib.crc32(key.encode()).to_bytes(4) + key.encode(): "2" for key in MANY[:20]}
 
 
 class Writer(threading.Thread):
@@ -68,7 +65,7 @@ def check(writers):
     values = {key: value for writer in writers for key, value in writer.values.copy().items()}
     increments = sum(writer.acknowledged for writer in writers)
     elements = {element for writer in writers for element in writer.elements.copy()} | set(MANY)
-    values |= dict.fromkeys(MANY, "1") | LOOKALIKES
+    values |= dict.fromkeys(MANY, "1")
 
     def is_complete(client):
         if not all(
@@ -88,7 +85,7 @@ def check(writers):
 
 def fill(client):
     ones = dict.fromkeys(MANY, 1)
-    client.mset(ones | LOOKALIKES)
+    client.mset(ones)
     client.hset("hash", mapping=ones)
     client.zadd("sorted", ones)
     client.rpush("list", *MANY)
@@ -104,10 +101,9 @@ def work(writers, seconds):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    add_release(parser)
     parser.add_argument("--seconds", type=float, default=5, help="how long each mix of versions runs [default: 5]")
     options = parser.parse_args()
-    old = release(options.release)
+    old = release()
     isolate()
     nodes = cluster()
     for node in nodes:

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Upgrades three servers from an older version, one at a time, under load from kazoo.
+"""Upgrades three servers from the last release, one at a time, under load from kazoo.
 
 After each step, every server is killed in turn, so that old and new servers have to form a majority together.
 No write, lock or session may be lost, and no server may report an error."""
@@ -10,7 +10,7 @@ import signal
 import time
 
 from harness import PATIENCE_SECONDS, isolate, serving, verdict, wait_until_caught_up
-from harness.released import add_release, release
+from harness.released import release
 from harness.zookeeper import add_cluster, ensemble
 from workload import Workload
 
@@ -25,11 +25,10 @@ def restart(server, load, how):
 
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
-    add_release(parser)
     parser.add_argument("--seconds", type=float, default=10, help="how long each mix of versions runs [default: 10]")
     add_cluster(parser)
     options = parser.parse_args()
-    old = release(options.release)
+    old = release()
     isolate()
     # Sessions have to outlast a restart on a slow machine.
     servers = ensemble([f'process.server.params.max_session_timeout="{PATIENCE_SECONDS}s"'], options.cluster)
