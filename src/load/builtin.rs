@@ -4,7 +4,6 @@
 //! such as `builtin:paxos`.
 
 use super::cache::Entry;
-use super::released;
 use pasc_host::guard::both;
 use pasc_lang::SourceFile;
 use pasc_run::load::builtin::{Builtins, PREFIX};
@@ -84,9 +83,7 @@ fn key(path: &Path) -> String {
     let path = path.to_string_lossy();
     let name = path.strip_prefix(PREFIX).unwrap_or(&path);
     let program = PROGRAMS.iter().find(|(short, _)| *short == name);
-    let key = normal(program.map_or(name, |(_, file)| file));
-    let moved = released::simulator_file(&key).filter(|it| find(it).is_some());
-    moved.filter(|_| find(&key).is_none()).unwrap_or(key)
+    normal(program.map_or(name, |(_, file)| file))
 }
 
 /// The full name of an embedded file, if it exists.

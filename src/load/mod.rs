@@ -5,7 +5,6 @@ pub(crate) mod builtin;
 mod cache;
 pub(crate) mod cluster;
 mod directory;
-mod released;
 pub(crate) mod service;
 
 pub(crate) use pasc_run::load::*;

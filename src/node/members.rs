@@ -6,11 +6,12 @@ use super::status::aligned;
 use crate::load::cluster;
 use clap::{Args, Subcommand, value_parser};
 use pasc_cluster::Plan;
-use pasc_cluster::orders::{Asking, Order, PAUSE, PROBE, Protocol};
+use pasc_cluster::orders::{Asking, Order, PAUSE, PROBE};
 use pasc_cluster::remote::{Session, from_json};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_console::report::say;
+use pasc_core::refusal::Refusal;
 use pasc_host::Span;
 use pasc_host::config::check_socket;
 use pasc_host::members::Member;
@@ -127,7 +128,7 @@ fn list(plan: &Plan) -> Result<Code, Failed> {
         let causes = String::from_iter(entries.iter().filter_map(cause));
         let problem = match entries.iter().any(|it| it.answer.is_ok()) {
             true => {
-                "no node tells its list of members. Only a service, an ensemble or SimpleKV has one, once it is founded and runs this release of pasc"
+                "no node tells its list of members. Only a service, an ensemble or SimpleKV has one, once it is founded"
             }
             false => "no node answers",
         };
@@ -175,17 +176,15 @@ fn give(plan: &Plan, order: &Order, wait: Span) -> Result<(), Failed> {
     let asking = order.begin(plan, 0, wait)?;
     std::thread::sleep(Duration::from_micros(order.delay()));
     let run = UNIX_EPOCH.elapsed().unwrap_or_default().as_micros() as u64;
-    let message = |protocol| order.message_in(protocol, run);
-    repeat(plan, asking, PROBE, &message)
+    repeat(plan, asking, PROBE, &order.message(run))
 }
 
 /// Sends the probe and the message to the processes in turn, until the outcome is known. The time of `asking` begins at 0.
-/// The message depends on the protocol that the answer to the probe shows.
 pub(super) fn repeat(
     plan: &Plan,
     mut asking: Asking,
     probe: &str,
-    message: &dyn Fn(Protocol) -> String,
+    message: &str,
 ) -> Result<(), Failed> {
     let began = Instant::now();
     let now = || began.elapsed().as_micros() as u64;
@@ -204,8 +203,7 @@ pub(super) fn repeat(
             })?
             .clone();
         let node = plan.members.nodes[process.node].as_str();
-        let choose = |answer: &[u8]| asking.protocol(answer).map(message);
-        let answer = match ask(plan, &process, probe, &choose, &mut may_have_acted)? {
+        let answer = match ask(plan, &asking, &process, probe, message, &mut may_have_acted)? {
             Ok(answer) => {
                 causes.remove(node);
                 Some(answer)
@@ -239,9 +237,10 @@ fn describe(causes: &BTreeMap<&str, io::Error>) -> String {
 /// The answer of a process, or why there is none. `was_sent` is set once the message may have left.
 fn ask(
     plan: &Plan,
+    asking: &Asking,
     process: &Member,
     probe: &str,
-    message: &dyn Fn(&[u8]) -> Option<String>,
+    message: &str,
     was_sent: &mut bool,
 ) -> Result<io::Result<Vec<u8>>, Failed> {
     let program = &plan.programs[process.kind];
@@ -258,11 +257,10 @@ fn ask(
         .and_then(|mut session| Ok((exchange(&mut session, &probe)?, session)));
     match probed {
         Ok((answer, mut session)) => {
-            let Some(message) = message(&answer) else {
-                let cause = "its answer is unknown to this release of pasc";
-                return Ok(Err(io::Error::other(cause)));
-            };
-            let frame = encode(&message)?;
+            if !asking.takes_orders(&answer) {
+                return Ok(Err(io::Error::other(Refusal::OldRelease)));
+            }
+            let frame = encode(message)?;
             *was_sent = true;
             Ok(exchange(&mut session, &frame))
         }

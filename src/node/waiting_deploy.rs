@@ -51,10 +51,9 @@ pub(super) fn explain(members: &[(&str, Option<&Json>)]) -> Vec<String> {
         return Vec::new();
     };
     let line = |(name, status): &(&str, Option<&Json>)| {
-        let problem = match status.map(|it| (offer(it), waits(it))) {
+        let problem = match status.map(offer) {
             None => "does not answer".to_owned(),
-            Some((None, Some(_))) => "runs an earlier release of pasc".to_owned(),
-            Some((Some(own), _)) if own != *wanted => {
+            Some(Some(own)) if own != *wanted => {
                 format!("differs from {model} in {}", differences(&own, wanted))
             }
             Some(_) => return None,

@@ -139,7 +139,7 @@ fn confirm(args: &ConfirmArgs) -> Result<(), Failed> {
         args.wait,
         "the server does not answer",
     );
-    let message = |protocol| confirmation(protocol, &args.ids);
+    let message = confirmation(&args.ids);
     super::members::repeat(&plan, asking, CONFIRMATION_PROBE, &message)?;
     pasc_console::report::say(
         "the ensemble has these participants now; the other servers can be stopped",

@@ -7,6 +7,7 @@ mod clients;
 mod cluster_files;
 mod clusters;
 mod copy;
+mod old_peers;
 mod recovery;
 mod tls;
 mod upgrades;

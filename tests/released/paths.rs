@@ -103,7 +103,6 @@ fn simulator_files_work_under_their_old_names() {
     };
     let expected = events("servers/paxos/tests/copies.toml");
     assert_eq!(events("examples/paxos/copies.toml"), expected);
-    assert_eq!(events("builtin:paxos/copies.toml"), expected);
     assert_eq!(
         events("examples/paxos/bad/phase1.toml"),
         events("servers/paxos/tests/bad/phase1.toml")

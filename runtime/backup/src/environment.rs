@@ -1,7 +1,6 @@
 //! What a command needs from outside: files, and running nodes. The simulator has its own, and so runs the same commands.
 
 use crate::owner::Owner;
-use crate::released;
 use pasc_cluster::{Plan, remote};
 use pasc_console::report::say;
 use pasc_console::unfinished::Unfinished;
@@ -9,8 +8,9 @@ use pasc_core::identity::Identity;
 use pasc_core::roles::Placement;
 use pasc_core::storage::files::{Files, found, parent};
 use pasc_core::system::{Access, File, Metadata, System};
+use pasc_node::Endpoint;
 use pasc_node::backup::{IDENTITY_TARGET, TARGET};
-use std::io::{self, ErrorKind, Read};
+use std::io::{self, Read};
 use std::net::ToSocketAddrs;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -39,8 +39,8 @@ pub trait Environment {
         })
     }
 
-    /// What the node at this address says about itself, if one answers.
-    fn look_at(&self, plan: &Plan, node: &str, place: &str) -> Option<Running>;
+    /// What the node at this address says about itself. The error has the kind `Unsupported` if its release is too old for that.
+    fn look_at(&self, node: &str, place: &str) -> io::Result<Identity>;
 
     /// Who must get the files that a restore writes into the directory of a node, unless it is the user who runs the command.
     fn owner_of(&self, _directory: &Path) -> Option<Owner> {
@@ -57,37 +57,6 @@ pub trait Environment {
     /// What a node sends for a backup, after it has had this long to catch up.
     fn request_backup(&self, plan: &Plan, node: usize, wait: Duration)
     -> io::Result<Box<dyn Read>>;
-}
-
-/// A node that answers.
-#[derive(Clone)]
-pub enum Running {
-    Current(Box<Identity>),
-    /// 0.1.2 and earlier tell only the short form of their identity.
-    Released {
-        id: Option<String>,
-        is_ready: bool,
-    },
-}
-
-impl Running {
-    pub(crate) fn id(&self) -> Option<&str> {
-        match self {
-            Running::Current(identity) => identity.id(),
-            Running::Released { id, .. } => id.as_deref(),
-        }
-    }
-
-    /// Whether it runs in the cluster with this identity.
-    pub(crate) fn belongs_to(&self, cluster: Option<&Identity>) -> bool {
-        let Some(cluster) = cluster.filter(|cluster| cluster.id().is_some()) else {
-            return false;
-        };
-        match self {
-            Running::Current(own) => own.id().is_some() && own.shares_founder(cluster),
-            Running::Released { .. } => self.id() == cluster.id(),
-        }
-    }
 }
 
 /// A path on some machine.
@@ -192,13 +161,11 @@ impl Environment for ThisMachine {
         })
     }
 
-    fn look_at(&self, plan: &Plan, node: &str, place: &str) -> Option<Running> {
-        let address = place.to_socket_addrs().ok()?.next()?;
-        match remote::get(&address.into(), IDENTITY_TARGET, IDENTITY_PATIENCE) {
-            Ok(body) => serde_json::from_reader(body).ok().map(Running::Current),
-            Err(error) if error.kind() == ErrorKind::Other => released::look_at(plan, node, place),
-            Err(_) => None,
-        }
+    fn look_at(&self, _node: &str, place: &str) -> io::Result<Identity> {
+        let address = place.to_socket_addrs()?.next();
+        let endpoint = Endpoint::from(address.ok_or(io::ErrorKind::NotFound)?);
+        let body = endpoint.get(IDENTITY_TARGET, IDENTITY_PATIENCE)?;
+        Ok(serde_json::from_reader(body)?)
     }
 
     fn owner_of(&self, directory: &Path) -> Option<Owner> {
@@ -228,6 +195,6 @@ impl Environment for ThisMachine {
             .endpoint(node)
             .map_err(|failed| io::Error::other(failed.text))?;
         let target = format!("{TARGET}?{}", wait.as_millis());
-        Ok(Box::new(remote::get(&endpoint, &target, wait + PATIENCE)?))
+        Ok(Box::new(endpoint.get(&target, wait + PATIENCE)?))
     }
 }

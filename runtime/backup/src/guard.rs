@@ -5,13 +5,15 @@
 //! 3. Its source must have had data, and must be more than one node's share of it.
 
 use crate::archive::Archive;
-use crate::environment::{Environment, Running};
+use crate::environment::Environment;
 use crate::load::kinds_on;
 use crate::stored::Stored;
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_core::identity::Identity;
+use pasc_core::refusal::UPGRADE;
 use std::collections::{BTreeMap, BTreeSet};
+use std::io::ErrorKind;
 use std::path::Path;
 
 type Nodes = BTreeSet<String>;
@@ -22,9 +24,11 @@ pub(crate) struct Guard {
     own: Nodes,
     /// What their directories hold now.
     replaced: Vec<Stored>,
-    running: BTreeMap<String, Running>,
+    running: BTreeMap<String, Identity>,
     /// The nodes that were asked, and have not answered.
     silent: Nodes,
+    /// The nodes whose release is too old to tell their cluster.
+    outdated: Nodes,
 }
 
 /// Whether the members that a majority of `new` leaves out are a majority of `old`. Only old members count towards that majority, because
@@ -39,6 +43,12 @@ pub(crate) fn names<'n>(nodes: impl IntoIterator<Item = &'n String>) -> String {
     Vec::from_iter(nodes.into_iter().map(String::as_str)).join(", ")
 }
 
+/// Whether a running node is in the cluster with this identity.
+fn belongs_to(running: &Identity, cluster: Option<&Identity>) -> bool {
+    running.id().is_some()
+        && cluster.is_some_and(|cluster| cluster.id().is_some() && running.shares_founder(cluster))
+}
+
 impl Guard {
     pub(crate) fn new(own: Nodes, replaced: Vec<Stored>) -> Guard {
         Guard {
@@ -46,6 +56,7 @@ impl Guard {
             replaced,
             running: BTreeMap::new(),
             silent: Nodes::new(),
+            outdated: Nodes::new(),
         }
     }
 
@@ -65,12 +76,29 @@ impl Guard {
             if skipped.contains(&node) || self.running.contains_key(&node) {
                 continue;
             }
-            if let Some(running) = environment.look_at(plan, &node, &place) {
-                self.silent.remove(&node);
-                self.running.insert(node, running);
-            } else {
-                self.silent.insert(node);
+            match environment.look_at(&node, &place) {
+                Ok(identity) => {
+                    self.silent.remove(&node);
+                    self.running.insert(node, identity);
+                }
+                Err(error) if error.kind() == ErrorKind::Unsupported => {
+                    self.outdated.insert(node);
+                }
+                Err(_) => {
+                    self.silent.insert(node);
+                }
             }
+        }
+    }
+
+    /// Refuses to work beside a running node that no other check can judge.
+    pub(crate) fn check_releases(&self) -> Result<(), Failed> {
+        match self.outdated.first() {
+            Some(node) => Err(Failed::usage(format!(
+                "{node} is still running, and does not tell its cluster. Nothing was changed. \
+                 If it runs a release of pasc before 0.1.4, {UPGRADE}"
+            ))),
+            None => Ok(()),
         }
     }
 
@@ -104,7 +132,8 @@ impl Guard {
 
     /// `source` is the identity of the cluster that the backup came from.
     pub(crate) fn check_rejoin(&self, source: Option<&Identity>) -> Result<(), Failed> {
-        let is_foreign = |running: &Running| running.id().is_some() && !running.belongs_to(source);
+        let is_foreign =
+            |running: &Identity| running.id().is_some() && !belongs_to(running, source);
         match self.running.iter().find(|(_, running)| is_foreign(running)) {
             Some((node, _)) => Err(Failed::usage(format!(
                 "{node} is running in another cluster than the backup came from. Nothing was changed. \
@@ -127,13 +156,8 @@ impl Guard {
         }
         let running = self.running.iter();
         let undone = running.filter(|(_, running)| {
-            let would_refuse = match running {
-                Running::Current(theirs) => {
-                    theirs.id().is_some() && theirs.check(&restored).is_err()
-                }
-                Running::Released { .. } => self.is_replaced(running),
-            };
-            running.belongs_to(source)
+            let would_refuse = running.id().is_some() && running.check(&restored).is_err();
+            belongs_to(running, source)
                 || would_refuse && (self.is_fellow_member(running) || self.may_serve(running))
         });
         let undone = Vec::from_iter(undone.map(|(node, _)| node));
@@ -143,7 +167,7 @@ impl Guard {
             _ => "are",
         };
         let mut running = self.running.values();
-        let one_member = if running.any(|running| running.belongs_to(source)) {
+        let one_member = if running.any(|running| belongs_to(running, source)) {
             "To restore one member into that cluster, add `--rejoin`"
         } else {
             "To bring one member back into that cluster, start it as it is, or with an empty directory"
@@ -162,27 +186,21 @@ impl Guard {
         survivors.map(|(node, _)| node.clone()).collect()
     }
 
-    fn is_replaced(&self, running: &Running) -> bool {
+    fn is_replaced(&self, running: &Identity) -> bool {
         let mut replaced = self.replaced.iter();
-        replaced.any(|stored| running.belongs_to(stored.identity.as_ref()))
+        replaced.any(|stored| belongs_to(running, stored.identity.as_ref()))
     }
 
     /// Whether it has data of a cluster that a restored node is a member of. It holds acknowledged writes even without a quorum.
-    fn is_fellow_member(&self, running: &Running) -> bool {
-        match running {
-            Running::Current(identity) => identity
-                .voters()
-                .is_some_and(|voters| !voters.is_disjoint(&self.own)),
-            Running::Released { .. } => self.is_replaced(running),
-        }
+    fn is_fellow_member(&self, running: &Identity) -> bool {
+        running
+            .voters()
+            .is_some_and(|voters| !voters.is_disjoint(&self.own))
     }
 
     /// A cluster may be between two leaders, so this counts the members that may be running instead of asking whether it is ready.
-    fn may_serve(&self, running: &Running) -> bool {
-        let voters = match running {
-            Running::Current(identity) => identity.voters(),
-            Running::Released { is_ready, .. } => return *is_ready,
-        };
+    fn may_serve(&self, running: &Identity) -> bool {
+        let voters = running.voters();
         let may_run = |node: &&String| !self.own.contains(*node) && !self.silent.contains(*node);
         voters.is_none_or(|voters| 2 * voters.iter().filter(may_run).count() > voters.len())
     }

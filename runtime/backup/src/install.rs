@@ -274,6 +274,9 @@ impl<'e, 'p> Installer<'e, 'p> {
         let plan = self.plan;
         let source = source.identity.as_ref();
         guard.ask_others(self.environment, plan);
+        if !self.choices.forces {
+            guard.check_releases()?;
+        }
         if self.choices.rejoins {
             return guard.check_rejoin(source);
         }

@@ -1,10 +1,7 @@
-//! What a restore must know about earlier releases.
-//!
-//! Up to `7fa589d`, a restore marked only the nodes that it had yet to reach, with a file beside each directory. Up to `836a23e`, a node
-//! tells its cluster only in its status.
+//! Reads the file `NODE.restoring`, which an interrupted restore of 0.1.1 or earlier has left beside each directory that it had yet to reach.
 
-use crate::environment::{Environment, Place, Running};
-use pasc_cluster::{Plan, remote};
+use crate::environment::{Environment, Place};
+use pasc_cluster::Plan;
 use pasc_core::storage::directory::has_state;
 use pasc_core::storage::files::{Files, parent};
 use std::io;
@@ -43,12 +40,4 @@ pub(crate) fn unfinished_restore(
         plan.members.nodes[node],
         mark.path.display()
     )))
-}
-
-pub(crate) fn look_at(plan: &Plan, node: &str, place: &str) -> Option<Running> {
-    let status = remote::status(&plan.endpoint_of_unlisted(node, place).ok()?).ok()?;
-    Some(Running::Released {
-        id: status["identity"].as_str().map(str::to_owned),
-        is_ready: status["ready"] != false,
-    })
 }

@@ -6,13 +6,11 @@ use pasc_traces::{Whose, jsonl};
 use pasc_vm::{Program, frame};
 use serde_json::value::{RawValue, to_raw_value};
 use std::collections::BTreeMap;
-use std::io::{self, BufRead, BufReader, ErrorKind, Read, Write};
+use std::io::{self, ErrorKind, Read, Write};
 use std::time::{Duration, Instant};
 
 /// How long a node may take to report its status.
 const PATIENCE: Duration = Duration::from_secs(2);
-/// The most that is read of the head of a response, or of an error's text.
-const MAX_HEAD_BYTES: u64 = 16 << 10;
 const MAX_FRAME_BYTES: usize = 1 << 30;
 
 /// A connection that carries frames to and from a node.
@@ -113,35 +111,5 @@ pub fn from_json(
 
 /// What a node reports about itself.
 pub fn status(endpoint: &Endpoint) -> io::Result<serde_json::Value> {
-    Ok(serde_json::from_reader(get(
-        endpoint, "/status", PATIENCE,
-    )?)?)
-}
-
-/// Asks a node for an HTTP path, and returns the body. The timeout applies to each read.
-pub fn get(endpoint: &Endpoint, path: &str, timeout: Duration) -> io::Result<BufReader<Channel>> {
-    let mut channel = endpoint.connect(timeout)?;
-    let request = format!(
-        "GET {path} HTTP/1.1\r\nHost: {}\r\n\r\n",
-        endpoint.address()
-    );
-    // If the node has refused the certificate, only reading tells why.
-    let sent = channel.write_all(request.as_bytes());
-    let mut response = BufReader::new(channel).take(MAX_HEAD_BYTES);
-    let is_head = |line: &io::Result<String>| !line.as_ref().is_ok_and(String::is_empty);
-    let head: Vec<_> = response
-        .by_ref()
-        .lines()
-        .take_while(is_head)
-        .collect::<Result<_, _>>()?;
-    sent?;
-    let first = head.first().map_or("", String::as_str);
-    if first.split(' ').nth(1) == Some("200") {
-        return Ok(response.into_inner());
-    }
-    let text = io::read_to_string(response).unwrap_or_default();
-    Err(io::Error::other(match text.trim() {
-        "" => format!("unexpected answer `{first}`"),
-        text => text.to_owned(),
-    }))
+    Ok(serde_json::from_reader(endpoint.get("/status", PATIENCE)?)?)
 }

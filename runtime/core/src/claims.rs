@@ -18,7 +18,7 @@ pub(crate) const CLAIM_LIFETIME: u64 = 4_000_000;
 const OVERDUE: u64 = 10_000_000;
 const MAX_CLAIMS: usize = 128;
 
-/// Tells processes apart. Earlier releases show only the token of their directory.
+/// Tells processes apart. A node without voting processes shows only the token of its directory.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Speaker {
     token: String,
@@ -153,7 +153,7 @@ mod tests {
     use super::*;
     use crate::identity::{DiskState, Standing};
 
-    /// A process of the node `b`. Without a run, it is from an earlier release.
+    /// A process of the node `b`. Without a run, only its token identifies it.
     fn process(token: u64, run: Option<u64>) -> Identity {
         let mut identity = Identity::new("prod", "b", DiskState::EmptyDirectory, token);
         identity.standing = Some(Box::new(Standing {

@@ -36,7 +36,7 @@ pub struct Identity {
     /// Tokens, each with the name of the node that drew it.
     founders: BTreeSet<(String, String)>,
     settled: bool,
-    /// The nodes that have sent an identity, with their tokens. A node that is not here may still run a release without identities.
+    /// The nodes that have sent an identity, with their tokens.
     met: BTreeMap<String, String>,
     /// The backup that the cluster was restored from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -53,7 +53,7 @@ pub struct Identity {
     /// Whether the node has stopped because another cluster claims it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub(crate) is_disputed: bool,
-    /// Sent, but never saved. It is absent if the node runs an earlier release, or if none of its processes votes.
+    /// Sent, but never saved. It is absent if none of the node's processes votes.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) standing: Option<Box<Standing>>,
     /// Sent, but never saved.
@@ -108,7 +108,8 @@ pub(crate) struct Standing {
     /// Whether the node must not help to found a cluster, because it may belong to one that already exists.
     #[serde(default)]
     pub(crate) must_wait: bool,
-    /// Random for each start of the node. Earlier releases send neither this nor the fields below.
+    /// Random for each start of the node. This and the fields below have defaults, so that a node that is too old to send
+    /// them is refused with advice.
     #[serde(default)]
     pub(crate) run: Option<u64>,
     /// Where it listens, for messages to the operator.

@@ -275,7 +275,7 @@ impl Membership {
         Ok(Err(why))
     }
 
-    /// Whether a node's latest answer has come from this address. A link can be up without any answer, for the sake of earlier releases.
+    /// Whether a node's latest answer has come from this address.
     pub(crate) fn has_answered(&self, node: &str, place: &str) -> bool {
         self.claims.has_answered(node, place)
     }
@@ -289,6 +289,16 @@ impl Membership {
 
     pub(crate) fn end_seeking(&mut self, node: &str) {
         self.former_places.remove(node);
+    }
+
+    /// Notes that a peer is too old for a link. A node that is alone among such peers must not serve by itself.
+    pub fn note_old_release(&mut self, node: &str) {
+        let refuser = Refuser {
+            why: Refusal::OldRelease,
+            is_namesake: true,
+            uptime: self.system.uptime(),
+        };
+        self.refusers.add(node, refuser);
     }
 
     pub(crate) fn refusers(&self) -> &Refusers {

@@ -20,7 +20,7 @@ const MAX_RIVALS: usize = 128;
 #[derive(Default)]
 pub(crate) struct Rivals(BTreeMap<String, (Identity, u64)>);
 
-/// Whether another node has votes or data under a settled identity. A node of an earlier release does not say so. It counts as
+/// Whether another node has votes or data under a settled identity. A node without voting processes does not say so. It counts as
 /// established if it has met `node` before.
 pub(crate) fn is_established(other: &Identity, node: &str) -> bool {
     other.id().is_some()
@@ -30,7 +30,7 @@ pub(crate) fn is_established(other: &Identity, node: &str) -> bool {
             .map_or(other.has_met(node), |it| !it.voters.is_empty())
 }
 
-/// Whether the cluster of another node counts `node` among its members. A node of an earlier release does not say so, but
+/// Whether the cluster of another node counts `node` among its members. A node without voting processes does not say so, but
 /// it connects only to nodes that are or were members.
 pub(crate) fn claims(other: &Identity, node: &str) -> bool {
     is_established(other, node)

@@ -1,9 +1,9 @@
 //! How a tool reaches a node: its address and, with TLS, the administrator's certificate.
 
-use crate::net::Channel;
+use crate::net::{Channel, http};
 use crate::setup::NodeTls;
 use crate::tls::{Credentials, NodeName, Session, UNANSWERED, Usage, is_unanswered};
-use std::io::{self, ErrorKind};
+use std::io::{self, BufReader, ErrorKind};
 use std::net::{SocketAddr, TcpStream};
 use std::sync::Arc;
 use std::time::Duration;
@@ -76,6 +76,12 @@ impl Endpoint {
             }
             None => Err(error),
         }
+    }
+
+    /// Asks the node for an HTTP target, and returns the body. The timeout applies to each read. An error has the kind `Unsupported`
+    /// if the node lacks the target.
+    pub fn get(&self, target: &str, timeout: Duration) -> io::Result<BufReader<Channel>> {
+        http::get(BufReader::new(self.connect(timeout)?), target)
     }
 
     pub(crate) fn session(&self) -> io::Result<Option<Session>> {

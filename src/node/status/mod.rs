@@ -257,7 +257,7 @@ const PROBLEM: &str = "problem";
 /// The field in which a program names a problem that does not keep it from serving.
 const WARNING: &str = "warning";
 
-/// Whether a node says that it is ready. Nodes of early releases do not.
+/// Whether a node says that it is ready.
 fn own_verdict(status: &Json, said: &mut Said) -> Option<String> {
     if status["ready"].as_bool()? {
         return Some("is ready".to_owned());

@@ -10,7 +10,7 @@ pub(super) enum State {
     Ready,
     /// By its own report.
     NotReady,
-    /// It does not answer, or its release reports no readiness.
+    /// It does not answer.
     Unknown,
     /// The node at its address has this other name.
     OtherNode(String),

@@ -1,6 +1,5 @@
 //! Decodes a server's answers to an operator's command. `servers/paxos/orders.pasc` declares their messages.
 
-use super::released;
 use pasc_vm::frame::Frame;
 use pasc_vm::wire::decode_value;
 use pasc_vm::{Program, Value};
@@ -13,18 +12,6 @@ pub(super) enum Status {
     Refused(String),
 }
 
-/// The messages in which a server takes orders.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
-pub enum Protocol {
-    /// Up to `7fa589d`: the answers are texts, and a gateway cannot tell two runs of a command apart.
-    Texts,
-    /// `836a23e`: the answers are texts.
-    TextsWithRuns,
-    /// The answers are `OrderStatus`.
-    Typed,
-}
-
 /// `None` if the frame is no answer to an order.
 pub(super) fn status(program: &Program, frame: &[u8]) -> Option<Status> {
     let (name, fields) = decode(program, frame)?;
@@ -35,17 +22,13 @@ pub(super) fn status(program: &Program, frame: &[u8]) -> Option<Status> {
             2 => Some(Status::Refused(explanation.clone())),
             _ => None,
         },
-        _ => released::text_of(&name, &fields).map(released::status),
+        _ => None,
     }
 }
 
-/// `None` if the frame is no answer to a probe.
-pub(super) fn protocol(program: &Program, frame: &[u8]) -> Option<Protocol> {
-    let (name, fields) = decode(program, frame)?;
-    match (name.as_str(), &fields[..]) {
-        ("OrderProtocol", [Value::Int(1..)]) => Some(Protocol::Typed),
-        _ => released::text_of(&name, &fields).map(released::protocol),
-    }
+/// Whether the frame is the expected answer to a probe.
+pub(super) fn takes_orders(program: &Program, frame: &[u8]) -> bool {
+    decode(program, frame).is_some_and(|(name, _)| name == "OrderProtocol")
 }
 
 /// The name and the fields of a message that the program declares.
@@ -64,14 +47,10 @@ mod tests {
     use crate::remote::from_json;
     use serde_json::json;
 
-    const RELEASED: &str = "message Outcome { result: text }
-        message Confirmation { result: text }
-        message Other { result: text }";
-
     fn program() -> Program {
         let folder = env!("CARGO_MANIFEST_DIR");
         let orders = std::fs::read_to_string(format!("{folder}/../../servers/paxos/orders.pasc"));
-        let text = orders.expect("the module") + RELEASED;
+        let text = orders.expect("the module") + "message Outcome { result: text }";
         let source = pasc_lang::SourceFile::new("main.pasc", text);
         pasc_lang::compile_once(&source, false).expect("a program")
     }
@@ -98,54 +77,12 @@ mod tests {
     }
 
     #[test]
-    fn the_sentences_of_released_servers_keep_their_meaning() {
+    fn a_server_that_answers_the_probe_with_a_text_gets_no_order() {
         let program = program();
-        let read =
-            |name, text: &str| status(&program, &frame(&program, name, &json!({"result": text})));
-        for name in ["Outcome", "Confirmation"] {
-            assert_eq!(read(name, "ok"), Some(Status::Done));
-            for text in [
-                "waiting for the leader",
-                "waiting, because s4-paxos is not running",
-            ] {
-                assert_eq!(read(name, text), Some(Status::Pending(text.to_owned())));
-            }
-            for text in [
-                "cannot remove member 2: at least two members must remain",
-                "all members must run this release of pasc first",
-                "at least one present participant must stay",
-            ] {
-                assert_eq!(read(name, text), Some(Status::Refused(text.to_owned())));
-            }
-        }
-        assert_eq!(read("Other", "ok"), None);
-    }
-
-    #[test]
-    fn the_answer_to_the_probe_shows_the_protocol() {
-        let program = program();
-        let numbers =
-            |most: u32| json!({"result": format!("members have the numbers 1 to {most}")});
-        for (name, body, expected) in [
-            ("Outcome", numbers(9), Some(Protocol::Texts)),
-            ("Outcome", numbers(64), Some(Protocol::TextsWithRuns)),
-            (
-                "OrderProtocol",
-                json!({"version": 1}),
-                Some(Protocol::Typed),
-            ),
-            (
-                "OrderProtocol",
-                json!({"version": 2}),
-                Some(Protocol::Typed),
-            ),
-            ("Other", numbers(9), None),
-        ] {
-            assert_eq!(
-                protocol(&program, &frame(&program, name, &body)),
-                expected,
-                "{name} {body}"
-            );
-        }
+        let current = frame(&program, "OrderProtocol", &json!({"version": 2}));
+        assert!(takes_orders(&program, &current));
+        let old = frame(&program, "Outcome", &json!({"result": "ok"}));
+        assert!(!takes_orders(&program, &old));
+        assert_eq!(status(&program, &old), None);
     }
 }

@@ -3,9 +3,6 @@
 //! Nothing here waits or opens a connection, so the simulator gives the same orders. Times are in microseconds.
 
 mod answer;
-mod released;
-
-pub use answer::Protocol;
 
 use crate::Plan;
 use answer::Status;
@@ -24,17 +21,14 @@ const READING_LIFETIME: u64 = 3_000_000;
 /// A process that has not answered is skipped for this many times as long as it took.
 /// The others report a refusal only briefly, so they must be asked often.
 const BACKOFF: u64 = 5;
-/// Gateways of all releases answer this and change nothing, because no member has the number 0. The answer shows their [`Protocol`].
+/// Gateways answer this with `OrderProtocol` and change nothing, because no member has the number 0.
 pub const PROBE: &str = r#"{"type": "Leave", "body": {"member": 0}}"#;
 /// The same for ZooKeeper servers.
 pub const CONFIRMATION_PROBE: &str = r#"{"type": "ConfirmVoters", "body": {"ids": []}}"#;
 
 /// The message of `pasc zookeeper confirm`, as JSON.
-pub fn confirmation(protocol: Protocol, ids: &[u32]) -> String {
-    match protocol {
-        Protocol::Typed => to_json("ConfirmParticipants", &json!({"ids": ids})),
-        Protocol::Texts | Protocol::TextsWithRuns => released::confirmation(ids),
-    }
+pub fn confirmation(ids: &[u32]) -> String {
+    to_json("ConfirmParticipants", &json!({"ids": ids}))
 }
 
 fn to_json(name: &str, body: &serde_json::Value) -> String {
@@ -49,27 +43,17 @@ pub enum Order {
 }
 
 impl Order {
-    /// The message for a gateway of this release, as JSON. `run` tells this run of the command from earlier ones.
-    pub fn message(&self, run: Option<u64>) -> String {
-        let order = run.unwrap_or(0);
+    /// The message for a gateway, as JSON. `run` tells this run of the command from earlier ones.
+    pub fn message(&self, run: u64) -> String {
         match self {
             Order::Add { number, address } => to_json(
                 "AddMember",
-                &json!({"member": number, "place": address, "order": order}),
+                &json!({"member": number, "place": address, "order": run}),
             ),
             Order::Remove { number } => {
-                to_json("RemoveMember", &json!({"member": number, "order": order}))
+                to_json("RemoveMember", &json!({"member": number, "order": run}))
             }
             Order::ResetTime => to_json("CorrectTime", &json!({})),
-        }
-    }
-
-    /// The message for a gateway of any release.
-    pub fn message_in(&self, protocol: Protocol, run: u64) -> String {
-        match protocol {
-            Protocol::Typed => self.message(Some(run)),
-            Protocol::TextsWithRuns => released::message(self, Some(run)),
-            Protocol::Texts => released::message(self, None),
         }
     }
 
@@ -83,17 +67,12 @@ impl Order {
 
     /// Begins to ask the gateways, apart from that of the member that the order is about.
     pub fn begin(&self, plan: &Plan, now: u64, wait: Span) -> Result<Asking, Failed> {
-        let (except, none, silence) = match self {
+        let (except, none) = match self {
             Order::Add { number, .. } | Order::Remove { number } => (
                 Some(u32::from(*number)),
                 "it has no other member of a replicated service. For ZooKeeper, use `reconfig`",
-                "no member answers",
             ),
-            Order::ResetTime => (
-                None,
-                "it has no replicated service",
-                "no member answers, or all run an earlier release",
-            ),
+            Order::ResetTime => (None, "it has no replicated service"),
         };
         let all = &plan.members.all;
         let is_asked =
@@ -107,7 +86,13 @@ impl Order {
             return Err(plan.error(none));
         };
         let program = &plan.programs[first.kind];
-        Ok(Asking::new(program, gateways, now, wait, silence))
+        Ok(Asking::new(
+            program,
+            gateways,
+            now,
+            wait,
+            "no member answers",
+        ))
     }
 }
 
@@ -162,9 +147,9 @@ impl Asking {
         Ok(&self.processes[self.turn].0)
     }
 
-    /// The protocol of a process that has given this answer to a probe, if the answer is known.
-    pub fn protocol(&self, answer: &[u8]) -> Option<Protocol> {
-        answer::protocol(&self.program, answer)
+    /// Whether a process that has given this answer to a probe understands our orders.
+    pub fn takes_orders(&self, answer: &[u8]) -> bool {
+        answer::takes_orders(&self.program, answer)
     }
 
     /// Takes the frame that the process has answered with, if any. Returns whether the order has been carried out.

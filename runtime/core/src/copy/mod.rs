@@ -6,7 +6,6 @@ mod fetch;
 mod messages;
 mod rebuild;
 mod receiver;
-mod released;
 mod send;
 pub mod wire;
 

@@ -3,8 +3,8 @@
 //! The loop checks who is asking, asks the process, and opens the files as for a backup. A job of the driver then sends the
 //! snapshot and the records of that one process, so nothing of the others leaves the node.
 
+use super::CopyFailure;
 use super::wire::{self, Answer, Ask, Offer, PIECE_BYTES};
-use super::{CopyFailure, released};
 use crate::error::is_wrong_content;
 use crate::journal::Adopter;
 use crate::refusal::Refusal;
@@ -21,7 +21,6 @@ pub struct Grant {
     pub(crate) offer: Offer,
     pub(crate) cut: Cut,
     pub(crate) adopter: Adopter,
-    pub(crate) takes_sparse: bool,
 }
 
 /// A request that waits for the loop.
@@ -39,12 +38,11 @@ pub fn respond(decision: Decision, source: &str, out: &mut impl Write) -> io::Re
         offer,
         mut cut,
         adopter,
-        takes_sparse,
     } = match decision {
         Ok(granted) => granted,
         Err(failure) => return wire::write_json(&Answer::Refusal(failure), out),
     };
-    match send(offer, &mut cut, source, takes_sparse, out) {
+    match send(offer, &mut cut, source, out) {
         Ok(()) => out.flush(),
         Err(Broken::Connection(error)) => Err(error),
         Err(Broken::Files(problem)) => {
@@ -71,38 +69,25 @@ fn send(
     offer: Offer,
     Cut(files): &mut Cut,
     source: &str,
-    takes_sparse: bool,
     out: &mut impl Write,
 ) -> Result<(), Broken> {
     let name = snapshot_name(source);
     let found = files.iter_mut().find(|(file, ..)| *file == name);
     let (_, length, snapshot) = found.ok_or_else(|| Unusable::Missing(name.clone()))?;
-    let snapshot_bytes = if takes_sparse {
-        *length
-    } else {
-        released::snapshot_length(snapshot).map_err(|error| Unusable::Io(name.clone(), error))?
-    };
     wire::write_json(
         &Answer::Offer {
             offer: Box::new(offer),
-            snapshot_bytes,
+            snapshot_bytes: *length,
         },
         out,
     )
     .map_err(Broken::Connection)?;
-    match takes_sparse {
-        true => send_file(&name, snapshot, *length, out)?,
-        false => released::send_snapshot(snapshot, out).map_err(Broken::Connection)?,
-    }
+    send_file(&name, snapshot, *length, out)?;
     let files = files
         .iter_mut()
         .map(|(name, length, file)| (name.clone(), file.take(*length)));
-    let mut send_record = |record: &[u8]| match takes_sparse {
-        true => wire::write_piece(record, out),
-        false => released::send_record(record, out),
-    };
     each_record(files, source, |record| {
-        send_record(record).map_err(Broken::Connection)
+        wire::write_piece(record, out).map_err(Broken::Connection)
     })?;
     wire::write_piece(&[], out).map_err(Broken::Connection)
 }

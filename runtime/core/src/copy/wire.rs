@@ -1,7 +1,7 @@
 //! What two nodes say to each other during a copy.
 //!
-//! The receiver opens a connection to the node port and sends an HTTP request, which earlier releases answer with 404. All
-//! that follows the response's head comes in pieces: a length in 4 bytes, the content and its CRC-32, as in a backup.
+//! The receiver opens a connection to the node port and sends an HTTP request. All that follows the response's head comes
+//! in pieces: a length in 4 bytes, the content and its CRC-32, as in a backup.
 //!
 //! | from | pieces |
 //! | --- | --- |
@@ -26,8 +26,7 @@ pub struct Ask {
     pub source: String,
     pub receiver: String,
     pub note: Vec<u8>,
-    /// Whether it reads snapshot 4, and records that clear pages. Earlier releases do not say.
-    #[serde(default)]
+    /// Always true. Without it, a source on 0.1.4 would expand its snapshot to an earlier format.
     pub takes_sparse: bool,
 }
 
@@ -73,22 +72,6 @@ pub fn read_piece(
     match read_word(input)? == crc32fast::hash(&into[start..]) {
         true => Ok(length),
         false => Err(damaged()),
-    }
-}
-
-/// Sends what is written to it in pieces.
-pub(super) struct PieceWriter<'w, W>(pub(super) &'w mut W);
-
-impl<W: Write> Write for PieceWriter<'_, W> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        bytes
-            .chunks(PIECE_BYTES)
-            .try_for_each(|piece| write_piece(piece, self.0))
-            .map(|()| bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.0.flush()
     }
 }
 

@@ -8,8 +8,6 @@
 //! - `n3/in/TOKEN` says that a restored cluster with this founder has stored the line. A restored cluster ignores the lines that came with
 //!   its backup, because they lead to the machines of the old cluster.
 //!
-//! Earlier releases take a mark for one more process, to which nothing is ever sent.
-//!
 //! Before a gateway stores an address, it has its node *try* that address for a moment. Whatever is stored or tried, a node never leaves an
 //! address at which a voter answers. `servers/paxos/service/operator.pasc` has the gateway's side.
 

@@ -218,7 +218,6 @@ impl Core {
                 offer,
                 cut,
                 adopter,
-                takes_sparse: inquiry.ask.takes_sparse,
             });
             (inquiry.decide)(granted.map_err(CopyFailure::from));
         }));

@@ -2,8 +2,6 @@
 //!
 //! The new ones get new CRCs. So each rewrite runs twice, and checks its input after the first run.
 
-pub mod released;
-
 use crate::batch::{Batch, Entry, Sealed, word};
 use crate::compact::EPOCH;
 use crate::guard::{Damaged, both};

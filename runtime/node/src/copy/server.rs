@@ -1,6 +1,5 @@
 //! Answers requests for a copy, on the threads of the HTTP server. The loop decides on each, and the thread then sends the files.
 
-use super::ACCEPTED;
 use super::paced::{PATIENCE, Paced};
 use crate::cores::release_core;
 use crate::net::Channel;
@@ -15,6 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 /// How many copies a node sends at once.
 const MAX_SENDING: usize = 8;
+const ACCEPTED: &[u8] = b"HTTP/1.1 200 OK\r\n\r\n";
 
 /// A request that waits for the loop.
 pub(crate) struct Request {

@@ -2,6 +2,7 @@
 
 mod channel;
 pub(crate) mod framing;
+pub(crate) mod http;
 mod listen;
 mod poller;
 

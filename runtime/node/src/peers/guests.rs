@@ -24,7 +24,7 @@ use std::time::Instant;
 pub(super) enum Standing {
     /// It connected at this time, and has not shown yet which protocol it speaks.
     Silent(Instant),
-    /// A tool, or a node of an earlier release.
+    /// A tool, or a node before its `Hello`.
     Anonymous,
     /// A node of this cluster, with the index of its inflow.
     Peer(usize),

@@ -1,12 +1,12 @@
 //! The connection over which this node sends frames to another one. It comes back when it breaks.
 //!
-//! Each attempt resolves the peer's name, connects and says `Hello`. Frames follow once the peer has answered. A peer that
-//! has never answered may run an earlier release, so it gets them at once, unless it speaks TLS.
+//! Each attempt resolves the peer's name, connects and says `Hello`. Frames follow once the peer has answered.
 //!
 //! With TLS, the handshake comes before `Hello`. If TLS is not required and the peer knows none, one attempt goes without.
 
 use super::backlog::Backlog;
 use super::lookup::Lookup;
+use super::release::{PROTOCOL, ReleaseCheck};
 use super::signal::{Hello, LONGEST, Progress, Signal, denial};
 use super::trust::Trust;
 use crate::endpoint::Endpoint;
@@ -19,6 +19,7 @@ use pasc_core::identity::Identity;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
 use pasc_core::processes::Processes;
+use pasc_core::refusal::Refusal;
 use pasc_core::settings::Peer;
 use pasc_core::system::Level;
 use pasc_host::guard::Damaged;
@@ -36,8 +37,6 @@ const PATIENCE: [Duration; 2] = [Duration::from_millis(10), Duration::from_secs(
 /// How long sent data may stay unacknowledged before the node reconnects. The system would resend lost packets less and
 /// less often, and notice late that a broken network works again.
 const SILENCE: Duration = Duration::from_secs(1);
-/// The same for a peer that has never answered. It may only be pausing, and a reconnect would lose frames.
-const LONG_SILENCE: Duration = Duration::from_secs(15);
 /// A peer counts as busy for this long after it has said so.
 const BUSY: Duration = Duration::from_secs(2);
 
@@ -56,18 +55,13 @@ struct Connection {
     answers: FrameReader,
     /// Signals and introductions, which leave before the backlog.
     preamble: Outgoing,
-    is_sending: bool,
     is_welcome: bool,
 }
 
 impl Connection {
     /// A busy peer reads nothing, so the system would give up on it once its buffer is full.
     fn limit_silence(&self, is_busy: bool) {
-        let limit = match (is_busy, self.is_welcome) {
-            (true, _) => Duration::ZERO,
-            (false, true) => SILENCE,
-            (false, false) => LONG_SILENCE,
-        };
+        let limit = if is_busy { Duration::ZERO } else { SILENCE };
         // If the socket is broken, the next write says so.
         let _ = give_up_after(self.wire.tcp(), limit);
     }
@@ -86,6 +80,7 @@ pub(crate) struct Link {
     patience: Duration,
     attempt: u64,
     backlog: Backlog,
+    release: ReleaseCheck,
     /// Why the peer and this node refuse each other.
     refusal: Option<String>,
     /// Why the latest attempt with TLS has failed.
@@ -142,6 +137,7 @@ impl Link {
             patience: PATIENCE[0],
             attempt: 0,
             backlog: Backlog::new(),
+            release: ReleaseCheck::default(),
             refusal: None,
             tls_problem: None,
             falls_back: false,
@@ -170,8 +166,7 @@ impl Link {
     }
 
     pub(super) fn is_up(&self) -> bool {
-        self.refusal.is_none()
-            && matches!(&self.state, State::Up(connection) if connection.is_sending)
+        matches!(&self.state, State::Up(connection) if connection.is_welcome)
     }
 
     /// Where the link is connected to, and whether with TLS.
@@ -299,6 +294,7 @@ impl Link {
         place.clone_into(&mut self.place);
         self.lookup = Lookup::new();
         self.addresses.clear();
+        self.release = ReleaseCheck::default();
         self.refusal = None;
         self.patience = PATIENCE[0];
         self.fail();
@@ -313,7 +309,7 @@ impl Link {
 
     /// Gets a new answer from the peer's address as soon as possible. That loses no frames.
     pub(super) fn ask_again(&mut self) {
-        if matches!(&self.state, State::Up(connection) if connection.is_welcome) {
+        if self.is_up() {
             self.state = State::Down(Instant::now());
         }
         self.hurry(Instant::now());
@@ -371,11 +367,9 @@ impl Link {
                 to: self.peer.name.clone(),
                 run: membership.run(),
                 attempt: self.attempt,
+                protocol: Some(PROTOCOL),
             });
             connection.preamble.push(&hello.to_frame());
-            if !self.is_encrypted() && !membership.identity()?.has_met(&self.peer.name) {
-                self.start_sending(false, None)?;
-            }
         }
         Ok(self.receive(answers))
     }
@@ -386,15 +380,25 @@ impl Link {
         answer: Signal,
         membership: &mut Membership,
     ) -> Result<Option<Identity>, Damaged> {
-        let (other, welcome) = match answer {
-            Signal::Welcome { identity, progress } => (identity, Some(progress)),
-            Signal::Refused { identity } => (identity, None),
+        let (other, welcome, protocol) = match answer {
+            Signal::Welcome {
+                identity,
+                progress,
+                protocol,
+            } => (identity, Some(progress), protocol),
+            Signal::Refused { identity, protocol } => (identity, None, protocol),
             Signal::Received(below) => return self.backlog.acknowledge(below).map(|_| None),
             Signal::Hello(_) | Signal::Resume(_) | Signal::Denied(_) | Signal::Busy(_) => {
                 return Ok(None);
             }
         };
-        let checked = membership.check_callee(&other, self.node(), &self.place())?;
+        let mut checked = membership.check_callee(&other, self.node(), &self.place())?;
+        if checked.is_ok() && !self.is_up() {
+            checked = self.check_release(protocol);
+        }
+        if checked == Err(Refusal::OldRelease) {
+            membership.note_old_release(self.node());
+        }
         let lasting = checked.as_ref().err().filter(|why| !why.is_brief());
         self.refusal = lasting.map(|why| why.to_string());
         if let Some(why) = &self.refusal {
@@ -402,11 +406,16 @@ impl Link {
                 membership.note_refusal(&format!("{} at {}", self.node(), self.place()), why);
             }
         } else if let Some(progress) = welcome.filter(|_| checked.is_ok()) {
-            self.start_sending(true, progress)?;
+            self.start_sending(progress)?;
             return Ok(Some(other));
         }
         self.fail();
         Ok(None)
+    }
+
+    /// Checks the release of the peer, which has named this protocol on either connection.
+    pub(super) fn check_release(&mut self, protocol: Option<u32>) -> Result<(), Refusal> {
+        self.release.check(protocol, &self.addresses)
     }
 
     /// Gives up a connection that has broken, and logs that if it was in use.
@@ -451,26 +460,20 @@ impl Link {
                 since,
                 answers: FrameReader::default(),
                 preamble: Outgoing::default(),
-                is_sending: false,
                 is_welcome: false,
             });
         }
         Ok(true)
     }
 
-    /// Starts to send frames, with or without a `Welcome`.
-    fn start_sending(
-        &mut self,
-        is_welcome: bool,
-        progress: Option<Progress>,
-    ) -> Result<(), Damaged> {
+    /// Starts to send frames, unless the `Welcome` is a repetition.
+    fn start_sending(&mut self, progress: Option<Progress>) -> Result<(), Damaged> {
         let State::Up(connection) = &mut self.state else {
             return Ok(());
         };
-        connection.is_welcome = is_welcome;
         self.tls_problem = None;
         connection.limit_silence(self.said_busy.is_some());
-        if !std::mem::replace(&mut connection.is_sending, true) {
+        if !std::mem::replace(&mut connection.is_welcome, true) {
             let resume = Signal::Resume(self.backlog.resume(progress)?);
             connection.preamble.push(&self.introductions);
             connection.preamble.push(&resume.to_frame());
@@ -509,7 +512,7 @@ impl Link {
     pub(super) fn write(&mut self) {
         if let State::Up(connection) = &mut self.state {
             let written = match connection.preamble.write_to(&mut connection.wire) {
-                Ok(Flow::Done) if connection.is_sending => {
+                Ok(Flow::Done) if connection.is_welcome => {
                     self.backlog.write_to(&mut connection.wire)
                 }
                 written => written,
@@ -537,18 +540,6 @@ impl Link {
         }
         if matches!(&self.state, State::Connecting(_, since) if since.elapsed() > HANDSHAKE_TIME) {
             self.fail();
-        }
-        if let State::Up(Connection {
-            is_sending: true,
-            is_welcome: false,
-            since,
-            ..
-        }) = self.state
-            && since.elapsed() > SILENCE
-        {
-            // Earlier releases neither acknowledge nor refuse.
-            self.backlog.acknowledge(u64::MAX)?;
-            self.refusal = None;
         }
         self.backlog.audit()
     }

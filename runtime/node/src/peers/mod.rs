@@ -11,6 +11,7 @@ mod link;
 mod lookup;
 mod notifier;
 mod readiness;
+mod release;
 mod signal;
 mod trust;
 
@@ -27,10 +28,12 @@ use notifier::BusyNotifier;
 use pasc_core::identity::Identity;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
+use pasc_core::refusal::Refusal;
 use pasc_core::settings::Resident;
 use pasc_host::control::HOST;
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_vm::versions::INTRODUCTION;
+use release::PROTOCOL;
 use signal::{Hello, Signal};
 use std::hash::{Hash, Hasher};
 use std::time::Instant;
@@ -270,21 +273,17 @@ impl Peers {
                     return Ok(false);
                 }
             }
-            // Tools send no `Hello`. Nor do nodes of earlier releases, whose links begin with an introduction.
+            // Tools send no `Hello`. Nor does 0.1.0-b, whose links begin with an introduction.
             Some(Standing::Anonymous) => {
                 if !self.may_administer(guest, network) {
                     return Ok(false);
                 }
                 if header::fingerprint(frame) == Some(INTRODUCTION)
                     && let Some(Route::Link(link)) = network.routes.get(sender)
-                    && let name = self.links[link].node().to_owned()
-                    && membership.identity()?.has_met(&name)
                 {
-                    let why = format!(
-                        "it shows no cluster identity, but the real {name} has one. \
-                         Check its cluster file and address, and that it does not run an earlier release of pasc"
-                    );
-                    self.refuse(membership, guest, &name, &why);
+                    let whom = self.guests.describe(guest, self.links[link].node());
+                    membership.note_refused_caller(&whom, &Refusal::OldRelease);
+                    self.guests.set_standing(guest, Standing::Refused);
                     return Ok(false);
                 }
             }
@@ -326,18 +325,26 @@ impl Peers {
             return Ok(());
         }
         let other = &hello.identity;
-        if let Err(why) = membership.check_caller(other, &hello.to)? {
+        let link = self.find_link(other.node.as_bytes());
+        let release = match link {
+            Some(link) => self.links[link].check_release(hello.protocol),
+            None => release::check_unlisted(hello.protocol),
+        };
+        // Even a caller that is too old may show that this node belongs to an existing cluster.
+        if let Err(why) = membership.check_caller(other, &hello.to)?.and(release) {
             membership.note_refused_caller(&self.guests.describe(guest, &other.node), &why);
             self.guests.set_standing(guest, Standing::Refused);
-            if let Some(link) = self
-                .find_link(other.node.as_bytes())
-                .filter(|_| why.needs_answer())
+            if let Some(link) = link
+                && why.needs_answer()
             {
                 self.links[link].ask_again();
             }
-            let identity = membership.introduction()?;
-            let refused = Signal::Refused { identity }.to_frame();
-            self.guests.send(guest, &refused, &mut network.poller);
+            let refused = Signal::Refused {
+                identity: membership.introduction()?,
+                protocol: Some(PROTOCOL),
+            };
+            self.guests
+                .send(guest, &refused.to_frame(), &mut network.poller);
             return Ok(());
         }
         let index = self.find_or_add_inflow(&other.node);
@@ -352,7 +359,7 @@ impl Peers {
         self.update_identity(membership, other, &mut network.poller)?;
         self.inflows[index].update(|inflow| *inflow = new)?;
         self.guests.set_standing(guest, Standing::Peer(index));
-        if let Some(link) = self.find_link(other.node.as_bytes()) {
+        if let Some(link) = link {
             self.links[link].hurry(Instant::now());
             if self.guests.certificate(guest).is_some() {
                 self.links[link].insist_on_tls();
@@ -377,21 +384,18 @@ impl Peers {
         index
     }
 
-    fn refuse(&mut self, membership: &mut Membership, guest: usize, name: &str, why: &str) {
-        let whom = self.guests.describe(guest, name);
-        membership.note_refusal(&whom, why);
-        self.guests.set_standing(guest, Standing::Refused);
-    }
-
     fn welcome(
         &mut self,
         membership: &Membership,
         inflow: usize,
         poller: &mut Poller,
     ) -> Result<(), Damaged> {
-        let identity = membership.introduction()?;
-        let progress = self.inflows[inflow].get()?.progress();
-        self.answer(inflow, &Signal::Welcome { identity, progress }, poller);
+        let welcome = Signal::Welcome {
+            identity: membership.introduction()?,
+            progress: self.inflows[inflow].get()?.progress(),
+            protocol: Some(PROTOCOL),
+        };
+        self.answer(inflow, &welcome, poller);
         Ok(())
     }
 

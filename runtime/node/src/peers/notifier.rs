@@ -51,7 +51,7 @@ impl BusyNotifier {
             if !recipient.has_thread.swap(true, Ordering::SeqCst) {
                 let own = recipient.clone();
                 let started = watchdog::spawn("notifier", move || {
-                    // Earlier releases close the connection. The next announcement tries again in any case.
+                    // The next announcement tries again.
                     let _ = own.tell();
                     own.has_thread.store(false, Ordering::SeqCst);
                 });

@@ -1,7 +1,7 @@
 //! What two nodes tell each other about a link.
 //!
-//! A signal is a frame from and to `#node` with JSON as its body. Releases that know no signals drop such frames. The
-//! sender of a link numbers all other frames from 0, across reconnects.
+//! A signal is a frame from and to `#node` with JSON as its body. The sender of a link numbers all other frames from 0,
+//! across reconnects.
 
 use crate::net::header::{self, build_frame};
 use crate::tls::refusal;
@@ -25,9 +25,13 @@ pub(super) enum Signal {
     Welcome {
         identity: Identity,
         progress: Option<Progress>,
+        protocol: Option<u32>,
     },
     /// Answers `Hello`. The receiver ignores the rest of the connection.
-    Refused { identity: Identity },
+    Refused {
+        identity: Identity,
+        protocol: Option<u32>,
+    },
     /// Says why a certificate does not allow what its holder has tried. The receiver then closes the connection.
     Denied(String),
     /// Gives the number of the next frame.
@@ -46,6 +50,8 @@ pub(super) struct Hello {
     pub(super) run: u64,
     /// Counts the connections of that run.
     pub(super) attempt: u64,
+    /// See `release.rs`.
+    pub(super) protocol: Option<u32>,
 }
 
 /// How far a receiver has come with one run of a sender.

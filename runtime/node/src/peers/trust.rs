@@ -173,7 +173,7 @@ impl Peers {
 
     fn deny(&mut self, guest: usize, name: &str, why: &str, network: &mut Network) {
         self.log.refusal(&self.guests.describe(guest, name), why);
-        // The tools of earlier releases would take the signal for an answer.
+        // A tool without TLS explains a closed connection by itself.
         if self.guests.certificate(guest).is_some() {
             let denied = Signal::Denied(why.to_owned()).to_frame();
             self.guests.send(guest, &denied, &mut network.poller);

@@ -9,7 +9,7 @@ use crate::computer::{Computer, Os, lock};
 use crate::config::Config;
 use pasc_backup::Take;
 use pasc_backup::commands::{self, Checked, Choices, RestoreRequest, RestoreSummary, Stopped};
-use pasc_backup::environment::{Environment, Place, Running};
+use pasc_backup::environment::{Environment, Place};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_core::identity::Identity;
@@ -53,7 +53,7 @@ pub(super) struct Shell {
 /// A node as a command finds it.
 struct Remote {
     os: Os,
-    running: Option<Running>,
+    running: Option<Identity>,
     offer: Option<Vec<u8>>,
 }
 
@@ -71,8 +71,12 @@ impl Environment for Shell {
         Place::new(&os.system(), path)
     }
 
-    fn look_at(&self, _: &Plan, node: &str, _: &str) -> Option<Running> {
-        self.nodes.get(node)?.running.clone()
+    fn look_at(&self, node: &str, _: &str) -> io::Result<Identity> {
+        let running = self
+            .nodes
+            .get(node)
+            .and_then(|remote| remote.running.clone());
+        running.ok_or_else(|| io::ErrorKind::ConnectionRefused.into())
     }
 
     fn request_backup(&self, plan: &Plan, node: usize, _: Duration) -> io::Result<Box<dyn Read>> {
@@ -243,10 +247,7 @@ impl<'c> World<'c> {
         };
         let remote = |node: usize| {
             let state = &self.nodes[node];
-            let running = self
-                .introduction_of(node)
-                .map(Box::new)
-                .map(Running::Current);
+            let running = self.introduction_of(node);
             let os = reach(node, &state.computer);
             (
                 self.cluster.nodes[node].clone(),

@@ -1,4 +1,6 @@
-//! What only versions of earlier revisions need. `rules.rs` says which revision uses what.
+//! Runs a service's stored version of an earlier revision, as a directory or a backup of an earlier release holds it.
+//!
+//! A member executes its log under the rules of that version until the next switch. `rules.rs` says which revision uses what.
 
 mod schedule;
 

@@ -192,7 +192,7 @@ fn restore() {
 #[ignore = "second tier: slow"]
 fn adopting_a_copy() {
     let launch = Launch::new();
-    let offer = Rig::filled(5).start(&launch).unwrap().offer(true);
+    let offer = Rig::filled(5).start(&launch).unwrap().offer();
     assert!(check(&Rig::filled(3), &[Launch::new()], |rig| {
         _ = rig.start(&launch).map(|mut node| {
             node.wires.offer = offer.clone();

@@ -322,7 +322,7 @@ impl Node {
     }
 
     /// What it sends to a node that asks for a copy of `data`.
-    fn offer(&mut self, takes_sparse: bool) -> Vec<u8> {
+    fn offer(&mut self) -> Vec<u8> {
         let ((sender, decision), mut bytes) = (channel(), Vec::new());
         let [to, source, receiver] = ["n1", "data", "far"].map(str::to_owned);
         let ask = Ask {
@@ -331,7 +331,7 @@ impl Node {
             source,
             receiver,
             note: Vec::new(),
-            takes_sparse,
+            takes_sparse: true,
         };
         self.wires.inquiries.push(Inquiry {
             ask,

@@ -67,7 +67,7 @@ fn a_copy_that_lacks_room_deletes_damaged_files_but_no_other_history() {
     let mut source = Rig::filled(1).start(&launch).unwrap();
     assert!(source.send(1, "Add", &[200, 60_000]));
     let mut node = rig.start(&launch).unwrap();
-    node.wires.offer = source.offer(false);
+    node.wires.offer = source.offer();
     lock(&rig.0).disk.set_free_bytes(Some(0));
     assert!(node.send(1, "Pull", &[]) && node.run(500_000));
     assert!(aside("n1.damaged-1").read("snapshot-data").is_err());
@@ -122,7 +122,7 @@ fn reclaiming_changes_no_value_and_survives_restarts_and_copies() {
         );
         if round % 9 == 0 {
             let mut receiver = Rig::filled(1).start(&launch).unwrap();
-            receiver.wires.offer = node.offer(round % 2 == 0);
+            receiver.wires.offer = node.offer();
             assert!(
                 receiver.send(1, "Pull", &[])
                     && receiver.run(500_000)

@@ -227,7 +227,7 @@ impl World<'_> {
         let outcome = match asked.map(|gateway| self.cluster.directory.get(&gateway.address)) {
             Ok(gateway) => {
                 let gateway = *gateway.ok_or("a gateway is missing")?;
-                let message = running.order.message(Some(running.run()));
+                let message = running.order.message(running.run());
                 let answer = self.send_order(&message, gateway)?;
                 let is_done = running.asking.take_answer(answer.as_deref(), self.time);
                 is_done.map(|is_done| is_done.then(|| self.cluster.node_of(gateway)))
