@@ -4,7 +4,7 @@ use crate::batch::word;
 use crate::config::ModeName;
 use crate::disk::Disk;
 use crate::guard::Damaged;
-use crate::log::{Log, Unusable, header, name, unreadable};
+use crate::log::{Log, Unusable, header_of, name, unreadable};
 use crate::machine::{Machine, Restoring, Saved, verified};
 use crate::version;
 use pasc_vm::Program;
@@ -208,15 +208,15 @@ pub fn reseed(machine: Machine, origin: &Origin) -> Result<Machine, RecoverError
 /// Checks that the snapshots on the disk need no file of the log before this one. It takes nothing else from memory, because a
 /// fault can empty a list of snapshots, or make a write report success although it has not happened.
 pub fn check_snapshots_reach<D: Disk>(disk: &D, file: u64) -> Result<(), Unusable> {
-    let stored = header(disk, file)?;
-    let processes = stored.header.processes.iter();
-    for address in processes.filter(|it| stored.epoch_of(it) > Some(0)) {
+    let header = header_of(disk, file)?;
+    let processes = header.processes.iter();
+    for address in processes.filter(|it| header.epoch_of(it) > Some(0)) {
         let (name, mut start) = (snapshot_name(address), [0; EPOCH_AT + 8]);
         let read = disk
             .reader(&name)
             .and_then(|mut file| file.read_exact(&mut start));
         read.map_err(|error| Unusable::Io(name.clone(), error))?;
-        if word(&start, EPOCH_AT) < stored.epoch_of(address) {
+        if word(&start, EPOCH_AT) < header.epoch_of(address) {
             return Err(Unusable::Io(name, Damaged("the new snapshot").into()));
         }
     }

@@ -21,8 +21,7 @@ pub fn each_record<E: From<Unusable>>(
             read.map_err(|error| Unusable::Io(file, error))?;
             last_batch = u64::from_le_bytes(bytes);
         } else if file.starts_with("log-") {
-            let (stored, offset) = read_header(&mut reader, &file)?;
-            let header = stored.header;
+            let (header, offset) = read_header(&mut reader, &file)?;
             let own = header.processes.iter().position(|it| it == address);
             segments.push((file, reader, offset, own, header.after + 1..=last_batch));
             last_batch = header.after;

@@ -28,7 +28,7 @@ const PREFIX: &str = "log-";
 const MAGIC: [u8; 4] = *b"PSCL";
 /// Version 1 has no epochs in its headers. From version 3 on, records use the memory layout of snapshot 3. From version 4 on,
 /// headers are chained, and records may clear pages or stand for several commits.
-const VERSION: u32 = 4;
+pub(crate) const VERSION: u32 = 4;
 /// How much [`scan`] reads at once.
 const BUFFER: usize = 128 << 10;
 
@@ -122,7 +122,7 @@ pub fn header_checksum(mut file: impl Read) -> io::Result<Option<u32>> {
     let mut bytes = Vec::new();
     match read_item(&mut file, &mut bytes) {
         Err(error) if error.kind() != ErrorKind::UnexpectedEof => Err(error),
-        _ => Ok(Stored::parse(&bytes).map(|_| crc_at_end(&bytes))),
+        _ => Ok(Header::parse(&bytes).map(|_| crc_at_end(&bytes))),
     }
 }
 
@@ -143,13 +143,6 @@ pub struct Header {
     pub processes: Vec<String>,
     /// Connections that were open: process and number.
     pub connections: Vec<(usize, u64)>,
-}
-
-/// A header as it is stored.
-#[derive(Clone, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
-pub(crate) struct Stored {
-    #[serde(flatten)]
-    pub(crate) header: Header,
     /// The epoch that each process had reached. It reveals missing records even if this file has no later ones.
     #[serde(default)]
     pub(crate) epochs: Vec<u64>,
@@ -162,19 +155,6 @@ pub(crate) struct Stored {
 }
 
 impl Header {
-    /// The header of a new file.
-    pub fn new(file: u64, after: u64, processes: Vec<String>) -> Header {
-        Header {
-            version: VERSION,
-            file,
-            after,
-            processes,
-            connections: Vec::new(),
-        }
-    }
-}
-
-impl Stored {
     pub(crate) fn to_bytes(&self) -> io::Result<Vec<u8>> {
         let json = serde_json::to_vec(self)?;
         let mut bytes = MAGIC.to_vec();
@@ -186,11 +166,7 @@ impl Stored {
 
     /// The epoch that a process had reached when the file began.
     pub(crate) fn epoch_of(&self, address: &str) -> Option<u64> {
-        let index = self
-            .header
-            .processes
-            .iter()
-            .position(|own| own == address)?;
+        let index = self.processes.iter().position(|own| own == address)?;
         self.epochs.get(index).copied()
     }
 
@@ -198,9 +174,9 @@ impl Stored {
     pub(crate) fn check<D: Disk>(
         disk: &D,
         file: u64,
-        is_right: impl Fn(&Stored) -> bool,
+        is_right: impl Fn(&Header) -> bool,
     ) -> io::Result<()> {
-        match Stored::begins(&mut disk.reader(&name(file))?, is_right)? {
+        match Header::begins(&mut disk.reader(&name(file))?, is_right)? {
             true => Ok(()),
             false => Err(Damaged("the header of the log").into()),
         }
@@ -209,22 +185,22 @@ impl Stored {
     /// Whether a file begins with an intact header that is right.
     pub(crate) fn begins(
         mut file: &mut dyn Read,
-        is_right: impl Fn(&Stored) -> bool,
+        is_right: impl Fn(&Header) -> bool,
     ) -> io::Result<bool> {
         let mut bytes = Vec::new();
         read_item(&mut file, &mut bytes)?;
-        Ok(Stored::parse(&bytes).is_some_and(|(stored, _)| is_right(&stored)))
+        Ok(Header::parse(&bytes).is_some_and(|(header, _)| is_right(&header)))
     }
 
     pub(crate) fn check_version(&self) -> Result<(), Unusable> {
-        match (1..=VERSION).contains(&self.header.version) {
+        match (1..=VERSION).contains(&self.version) {
             true => Ok(()),
-            false => Err(Unusable::Version(name(self.header.file))),
+            false => Err(Unusable::Version(name(self.file))),
         }
     }
 
     /// The header at the beginning of a file, and where the batches begin.
-    pub(crate) fn parse(bytes: &[u8]) -> Option<(Stored, usize)> {
+    pub(crate) fn parse(bytes: &[u8]) -> Option<(Header, usize)> {
         let length = u32::from_le_bytes(*bytes.get(4..)?.first_chunk()?) as usize;
         let (content, crc) = bytes.get(..length)?.split_last_chunk::<4>()?;
         if !content.starts_with(&MAGIC) || crc32fast::hash(content) != u32::from_le_bytes(*crc) {
@@ -308,9 +284,7 @@ impl Log {
 
     /// The epoch that the newest header requires of a process.
     pub(crate) fn required_epoch(&self, address: &str) -> Option<u64> {
-        let Segment { header, epochs, .. } = self.segments.last()?;
-        let index = header.processes.iter().position(|own| own == address)?;
-        epochs.get(index).copied()
+        self.segments.last()?.header.epoch_of(address)
     }
 
     /// The epoch that each of these processes had reached after the batch `last`, or 0 if the log does not tell.
@@ -319,7 +293,7 @@ impl Log {
         for segment in &self.segments {
             let addresses = &segment.header.processes;
             reached.retain(|address, _| addresses.contains(address));
-            reached.extend(addresses.iter().zip(segment.epochs.iter().copied()));
+            reached.extend(addresses.iter().zip(segment.header.epochs.iter().copied()));
             let batches = segment.batches().filter(|batch| batch.number <= last);
             for (of, entry) in batches.flat_map(|batch| batch.entries()) {
                 reached.extend(addresses.get(of).zip(entry.epoch()));
@@ -363,14 +337,14 @@ impl Log {
         for (index, number) in numbers.iter().enumerate() {
             let name = name(*number);
             let bytes = disk.read(&name).map_err(|error| unreadable(&name, error))?;
-            let (stored, start) = Stored::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
-            stored.check_version()?;
+            let (header, start) = Header::parse(&bytes).ok_or_else(|| damaged(&name, 0))?;
+            header.check_version()?;
             let next = numbers
                 .get(index + 1)
-                .map(|next| header(disk, *next))
+                .map(|next| header_of(disk, *next))
                 .transpose()?;
-            let end = next.as_ref().map(|next| next.header.after);
-            let mut segment = Segment::read(stored, start, bytes, end);
+            let end = next.as_ref().map(|next| next.after);
+            let mut segment = Segment::read(header, start, bytes, end);
             if next.is_some_and(|next| !segment.precedes(&next)) {
                 return Err(unreadable(
                     &self::name(number + 1),
@@ -417,12 +391,7 @@ pub(crate) fn scan<D: Disk, E: From<Unusable>>(
 ) -> Result<Vec<u64>, E> {
     let files = numbers(disk, before)?;
     for file in &files {
-        scan_file(
-            disk,
-            *file,
-            header(disk, file + 1)?.header.after,
-            &mut visit,
-        )?;
+        scan_file(disk, *file, header_of(disk, file + 1)?.after, &mut visit)?;
     }
     Ok(files)
 }
@@ -434,7 +403,7 @@ fn scan_file<E: From<Unusable>>(
     mut visit: impl FnMut(&str, &[u8]) -> Result<(), E>,
 ) -> Result<(), E> {
     let (file, mut bytes) = (name(file), Vec::new());
-    let (Stored { header, .. }, mut offset, mut reader) = open(disk, &file)?;
+    let (header, mut offset, mut reader) = open(disk, &file)?;
     for number in header.after + 1..=last {
         read_item(&mut reader, &mut bytes).map_err(|error| unreadable(&file, error))?;
         let batch = Sealed::parse(&bytes).filter(|batch| batch.number == number);
@@ -448,12 +417,12 @@ fn scan_file<E: From<Unusable>>(
     Ok(())
 }
 
-pub(crate) fn header<D: Disk>(disk: &D, file: u64) -> Result<Stored, Unusable> {
+pub(crate) fn header_of<D: Disk>(disk: &D, file: u64) -> Result<Header, Unusable> {
     Ok(open(disk, &name(file))?.0)
 }
 
 /// Returns the header of a file, the header's length, and a reader for the batches.
-fn open<D: Disk>(disk: &D, file: &str) -> Result<(Stored, usize, impl Read), Unusable> {
+fn open<D: Disk>(disk: &D, file: &str) -> Result<(Header, usize, impl Read), Unusable> {
     let failed = |error| unreadable(file, error);
     let mut reader = BufReader::with_capacity(BUFFER, disk.reader(file).map_err(failed)?);
     let (header, length) = read_header(&mut reader, file)?;
@@ -461,10 +430,10 @@ fn open<D: Disk>(disk: &D, file: &str) -> Result<(Stored, usize, impl Read), Unu
 }
 
 /// The header at the start of a file, and its length.
-pub(crate) fn read_header(reader: &mut impl Read, file: &str) -> Result<(Stored, usize), Unusable> {
+pub(crate) fn read_header(reader: &mut impl Read, file: &str) -> Result<(Header, usize), Unusable> {
     let mut bytes = Vec::new();
     read_item(reader, &mut bytes).map_err(|error| unreadable(file, error))?;
-    Stored::parse(&bytes).ok_or_else(|| damaged(file, 0))
+    Header::parse(&bytes).ok_or_else(|| damaged(file, 0))
 }
 
 /// Reads the next header or batch. Both have their length in the bytes 4 to 8.

@@ -9,7 +9,7 @@
 use crate::batch::word;
 use crate::compact::{EPOCH, EPOCH_AT, Lost, Origin, bad_snapshot, snapshot_name};
 use crate::disk::Disk;
-use crate::log::{Unusable, header, name, scan};
+use crate::log::{Unusable, header_of, name, scan};
 use crate::version::max_state_words;
 use pasc_vm::record::stream::{Head, PIECE_WORDS, Reader, Tail, Writer};
 use pasc_vm::record::{each_run, epoch_after, following, version_of};
@@ -191,7 +191,7 @@ impl<'m, D: Disk> Merge<'m, D> {
                 .iter_mut()
                 .try_for_each(|merge| merge.add(address, record))
         })?;
-        let next = header(disk, before)?;
+        let next = header_of(disk, before)?;
         match merges
             .iter()
             .any(|merge| Some(merge.epoch) < next.epoch_of(merge.address))

@@ -3,7 +3,7 @@
 use crate::batch::Sealed;
 use crate::compact::{Lost, Origin, load_from};
 use crate::disk::Disk;
-use crate::log::{Foreign, Log, MARK, Segment, Stored, Unusable, name, present};
+use crate::log::{Foreign, Header, Log, MARK, Segment, Unusable, name, present};
 use crate::machine::Machine;
 use crate::mark;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
@@ -51,31 +51,31 @@ impl Salvage {
         let mut is_broken = false;
         for file in present(disk)? {
             let bytes = read_until_damage(disk, &name(file))?;
-            let Some((stored, start)) = Stored::parse(&bytes) else {
+            let Some((header, start)) = Header::parse(&bytes) else {
                 is_broken = true;
                 continue;
             };
-            stored.check_version()?;
+            header.check_version()?;
             // A new history begins here, so the snapshots may no longer be those of the earlier files.
-            if stored.nonce.is_some()
-                && stored.previous.is_none()
+            if header.nonce.is_some()
+                && header.previous.is_none()
                 && !salvage.log.segments.is_empty()
             {
                 return Ok(Salvage::default());
             }
-            let after = stored.header.after;
+            let after = header.after;
             salvage.newest = salvage.newest.max(last_anywhere(&bytes[start..], after));
             if let Some(previous) = salvage.log.segments.last_mut() {
                 is_broken |= previous.header.file + 1 != file
                     || previous.last < after
-                    || !previous.precedes(&stored);
+                    || !previous.precedes(&header);
                 if !is_broken {
                     previous.end_at(after);
                     previous.shed();
                 }
             }
             if !is_broken {
-                let segment = Segment::read(stored, start, bytes, None);
+                let segment = Segment::read(header, start, bytes, None);
                 salvage.log.segments.push(segment);
             }
         }

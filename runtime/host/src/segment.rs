@@ -1,7 +1,7 @@
 //! One file of a log that has been read.
 
 use crate::batch::Sealed;
-use crate::log::{Header, Stored, Unusable, crc_at_end, name};
+use crate::log::{Header, Unusable, crc_at_end, name};
 use std::collections::BTreeSet;
 
 /// One file of a log.
@@ -9,7 +9,6 @@ use std::collections::BTreeSet;
 pub struct Segment {
     /// What it begins with.
     pub header: Header,
-    pub(crate) epochs: Vec<u64>,
     /// The CRC of the header.
     pub(crate) checksum: u32,
     /// How many bytes of the file count.
@@ -23,8 +22,8 @@ pub struct Segment {
 
 impl Segment {
     /// Takes the intact batches from `start` on, up to the batch `end`.
-    pub(crate) fn read(stored: Stored, start: usize, bytes: Vec<u8>, end: Option<u64>) -> Segment {
-        let (mut at, mut last) = (start, stored.header.after);
+    pub(crate) fn read(header: Header, start: usize, bytes: Vec<u8>, end: Option<u64>) -> Segment {
+        let (mut at, mut last) = (start, header.after);
         while end.is_none_or(|end| last < end)
             && let Some(batch) = Sealed::parse(&bytes[at..])
             && batch.number == last + 1
@@ -33,8 +32,7 @@ impl Segment {
             at += batch.bytes.len();
         }
         Segment {
-            header: stored.header,
-            epochs: stored.epochs,
+            header,
             checksum: crc_at_end(&bytes[..start]),
             length: at,
             bytes,
@@ -44,10 +42,10 @@ impl Segment {
     }
 
     /// Whether the file with this header can be the next one.
-    pub(crate) fn precedes(&self, next: &Stored) -> bool {
+    pub(crate) fn precedes(&self, next: &Header) -> bool {
         next.previous
             .is_none_or(|previous| previous == self.checksum)
-            && self.header.after <= next.header.after
+            && self.header.after <= next.after
     }
 
     /// Checks that it reaches the batch `end`. The newest file has none; it must reach `synced`, and nothing may follow.
@@ -68,7 +66,7 @@ impl Segment {
 
     /// Keeps only the last batch, which the next file may have to repeat. The epochs and connections then hold as of before that.
     pub(crate) fn shed(&mut self) {
-        let (mut epochs, mut kept) = (self.epochs.clone(), Vec::new());
+        let (mut epochs, mut kept) = (self.header.epochs.clone(), Vec::new());
         let mut open = BTreeSet::from_iter(self.header.connections.iter().copied());
         epochs.resize(self.header.processes.len(), 0);
         for batch in self.batches() {
@@ -78,7 +76,7 @@ impl Segment {
             }
             batch.track(&mut epochs, &mut open);
         }
-        (self.epochs, self.header.connections) = (epochs, Vec::from_iter(open));
+        (self.header.epochs, self.header.connections) = (epochs, Vec::from_iter(open));
         self.batches = 0..kept.len();
         self.bytes = kept;
     }

@@ -4,7 +4,7 @@ use crate::batch::{Batch, Sealed};
 use crate::disk::{Append, Disk};
 use crate::guard::{Damaged, Guarded};
 use crate::log::{
-    Header, Log, MARK, SPARE, Stored, Unusable, crc_at_end, header_checksum, mark, name,
+    Header, Log, MARK, SPARE, Unusable, VERSION, crc_at_end, header_checksum, mark, name,
 };
 use crate::mark::{self, Cache};
 use std::collections::BTreeSet;
@@ -25,9 +25,9 @@ fn seal(batch: &mut Batch, number: u64, same: u64) -> io::Result<&[u8]> {
 
 /// Creates a file of the log. It gets its name only if its header reads back right, because a bit may have flipped before
 /// the header got its CRC.
-fn create<D: Disk>(disk: &D, stored: &Stored, bytes: &[u8]) -> io::Result<()> {
-    let is_right = |file: &mut dyn io::Read| Stored::begins(file, |read| read == stored);
-    disk.replace_checked(&name(stored.header.file), bytes, &is_right)
+fn create<D: Disk>(disk: &D, header: &Header, bytes: &[u8]) -> io::Result<()> {
+    let is_right = |file: &mut dyn io::Read| Header::begins(file, |read| read == header);
+    disk.replace_checked(&name(header.file), bytes, &is_right)
 }
 
 fn mark_of(last: u64, same: u64, run: Option<Run>, is_cached: bool) -> Vec<u8> {
@@ -51,7 +51,7 @@ pub struct Run {
 
 /// The file with which a host continues its log, before it is written.
 pub struct Beginning {
-    stored: Stored,
+    header: Header,
     checksum: Guarded<u32>,
     pub bytes: Vec<u8>,
     epochs: Guarded<Vec<u64>>,
@@ -75,17 +75,18 @@ impl Beginning {
         let last = log.last();
         let synced = log.synced.min(last);
         let failed = |error| Unusable::Io(name(file), error);
-        let stored = Stored {
+        let header = Header {
+            version: VERSION,
+            file,
+            after: synced,
             // The later batches are repeated in this file, so the earlier files need not have them.
             epochs: log.epochs(&processes, synced),
-            header: Header {
-                connections,
-                ..Header::new(file, synced, processes)
-            },
+            processes,
+            connections,
             previous: log.segments.last().map(|segment| segment.checksum),
             nonce: Some(nonce),
         };
-        let mut bytes = stored.to_bytes().map_err(failed)?;
+        let mut bytes = header.to_bytes().map_err(failed)?;
         let checksum = Guarded::new("the header of the log", crc_at_end(&bytes));
         let mut repeated = synced;
         for segment in &log.segments {
@@ -93,11 +94,7 @@ impl Beginning {
                 let mut again = Batch::default();
                 for (process, entry) in batch.entries() {
                     let address = segment.header.processes.get(process);
-                    let number = stored
-                        .header
-                        .processes
-                        .iter()
-                        .position(|own| Some(own) == address);
+                    let number = header.processes.iter().position(|own| Some(own) == address);
                     number
                         .into_iter()
                         .for_each(|number| again.push(number, entry));
@@ -111,11 +108,8 @@ impl Beginning {
             return Err(Unusable::Memory(name(file)));
         }
         Ok(Beginning {
-            epochs: Guarded::new(
-                "an epoch in the log",
-                log.epochs(&stored.header.processes, last),
-            ),
-            stored,
+            epochs: Guarded::new("an epoch in the log", log.epochs(&header.processes, last)),
+            header,
             checksum,
             bytes,
             last: [last, black_box(log).last()],
@@ -124,7 +118,7 @@ impl Beginning {
     }
 
     pub fn name(&self) -> String {
-        name(self.stored.header.file)
+        name(self.header.file)
     }
 
     /// The content of [`MARK`] that goes with it.
@@ -134,14 +128,14 @@ impl Beginning {
 
     /// Whether the file reads back with the right header, and that names the previous file on the disk.
     pub fn is_right(&self, disk: &impl Disk, file: &mut dyn io::Read) -> io::Result<bool> {
-        let previous = || header_checksum(disk.reader(&name(self.stored.header.file - 1))?);
-        Ok(Stored::begins(file, |read| *read == self.stored)?
-            && (self.stored.previous.is_none() || self.stored.previous == previous()?))
+        let previous = || header_checksum(disk.reader(&name(self.header.file - 1))?);
+        Ok(Header::begins(file, |read| *read == self.header)?
+            && (self.header.previous.is_none() || self.header.previous == previous()?))
     }
 
     /// Call this once the file and the mark are on the disk.
     pub fn open<D: Disk>(self, disk: D) -> Result<Store<D>, Unusable> {
-        let (name, header) = (self.name(), self.stored.header);
+        let (name, header) = (self.name(), self.header);
         let failed = |error| Unusable::Io(name.clone(), error);
         let mut store = Store {
             file: disk.open(&name, self.bytes.len()).map_err(failed)?,
@@ -156,7 +150,7 @@ impl Beginning {
             length: self.bytes.len() as u64,
             run: self.run,
         };
-        if Stored::parse(&self.bytes).is_none_or(|(it, _)| store.header.get() != Ok(&it.header)) {
+        if Header::parse(&self.bytes).is_none_or(|(it, _)| store.header.get() != Ok(&it)) {
             return Err(Unusable::Memory(name));
         }
         if store.run.is_some() {
@@ -285,44 +279,46 @@ impl<D: Disk> Store<D> {
     }
 
     fn start_file(&mut self, connections: Vec<(usize, u64)>, reuses: bool) -> io::Result<u64> {
+        let epochs = self.epochs.get()?;
+        let checksum = *self.checksum.get()?;
         let header = self.header.change(|header| {
             header.file += 1;
-            (header.after, header.connections) = (self.last, connections.clone());
+            header.after = self.last;
+            header.connections.clone_from(&connections);
+            header.epochs.clone_from(epochs);
+            header.previous = Some(checksum);
+            header.nonce = None;
         })?;
         if header.after != !self.before {
             return Err(Damaged("the number of the last batch").into());
         }
-        let (file, epochs) = (header.file, self.epochs.get()?.clone());
-        let stored = Stored {
-            header: header.clone(),
-            epochs,
-            previous: Some(*self.checksum.get()?),
-            nonce: None,
-        };
-        let (bytes, name) = (stored.to_bytes()?, name(file));
+        let header = header.clone();
+        let file = header.file;
+        let bytes = header.to_bytes()?;
+        let name = name(file);
         let previous = self
             .checksum
             .update(|checksum| std::mem::replace(checksum, crc_at_end(&bytes)))?;
-        let is_right = |(parsed, _): (Stored, usize)| {
-            self.header.get() == Ok(&parsed.header)
+        let is_right = |(parsed, _): (Header, usize)| {
+            self.header.get() == Ok(&parsed)
                 && self.epochs.get() == Ok(&parsed.epochs)
                 && parsed.previous == Some(previous)
         };
-        if !Stored::parse(&bytes).is_some_and(is_right) {
+        if !Header::parse(&bytes).is_some_and(is_right) {
             return Err(Damaged("the header of the log").into());
         }
         if reuses {
             let mut spare = self.disk.open(SPARE, 0)?;
             spare.append(&bytes)?;
             spare.sync()?;
-            if !Stored::begins(&mut self.disk.reader(SPARE)?, |read| *read == stored)? {
+            if !Header::begins(&mut self.disk.reader(SPARE)?, |read| *read == header)? {
                 return Err(Damaged("the header of the log").into());
             }
             self.disk.rename(SPARE, &name)?;
         } else {
-            create(&self.disk, &stored, &bytes)?;
+            create(&self.disk, &header, &bytes)?;
         }
-        Stored::check(&self.disk, file, |read| *read == stored)?;
+        Header::check(&self.disk, file, |read| *read == header)?;
         self.file = self.disk.open(&name, bytes.len())?;
         self.length = bytes.len() as u64;
         Ok(file)
