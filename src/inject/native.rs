@@ -7,9 +7,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, say};
-use pasc_inject::native::{
-    NativeError, Only, Part, Preset, Progress, Report, Settings, Setup, Target,
-};
+use pasc_inject::native::{NativeError, Only, Part, Preset, Progress, Report, Settings, Target};
 use pasc_inject::{ModeName, Outcome, Workload, WorkloadInput, grouped};
 use pasc_traces::near::did_you_mean;
 use pasc_vm::Program;
@@ -35,24 +33,22 @@ pub(super) fn inject(
         upgrade,
         options,
         inputs,
-    };
-    let setup = Setup {
         repair,
-        two_cores: args.two_cores,
     };
     let (mut reports, mut is_silent) = (Vec::new(), false);
     for &mode in &args.mode {
         let settings = Settings {
             executable: executable.clone(),
             mode,
+            two_cores: args.two_cores,
             parts: parts(args, mode)?,
             recovery: args.is_recovery(),
             resume: args.resume.as_ref().map(|path| resumed(path, args, mode)),
             threads: args.threads.map_or(THREADS, usize::from),
         };
         match &args.replay {
-            Some(fault) => is_silent |= replay(&target, &settings, setup, fault)?,
-            None => reports.extend(campaign(&target, &settings, setup)?),
+            Some(fault) => is_silent |= replay(&target, &settings, fault)?,
+            None => reports.extend(campaign(&target, &settings)?),
         }
     }
     if args.replay.is_some() {
@@ -84,7 +80,7 @@ pub(super) fn executable(args: &InjectArgs) -> Result<PathBuf, Failed> {
 }
 
 /// Runs the campaign in one mode, and prints how long each part took.
-fn campaign(target: &Target, settings: &Settings, setup: Setup) -> Result<Vec<Report>, Failed> {
+fn campaign(target: &Target, settings: &Settings) -> Result<Vec<Report>, Failed> {
     let (line, mode) = (Shared::new(), settings.mode.label());
     let progress = |progress| {
         line.show(|_| match progress {
@@ -97,7 +93,7 @@ fn campaign(target: &Target, settings: &Settings, setup: Setup) -> Result<Vec<Re
             }
         });
     };
-    let reports = pasc_inject::native::run(target, settings, setup, &progress).map_err(failed)?;
+    let reports = pasc_inject::native::run(target, settings, &progress).map_err(failed)?;
     for report in &reports {
         let rate = match report.faults_per_second {
             Some(rate) => format!("{rate:.0} a second"),
@@ -202,8 +198,8 @@ pub(super) fn failed(error: NativeError) -> Failed {
 }
 
 /// Injects one fault; whether it was silent.
-fn replay(target: &Target, settings: &Settings, setup: Setup, fault: &str) -> Result<bool, Failed> {
-    let replayed = pasc_inject::native::replay(target, settings, setup, fault).map_err(failed)?;
+fn replay(target: &Target, settings: &Settings, fault: &str) -> Result<bool, Failed> {
+    let replayed = pasc_inject::native::replay(target, settings, fault).map_err(failed)?;
     let is_silent = say_outcome(settings.mode.label(), replayed.outcome);
     replayed.story.iter().for_each(say);
     Ok(is_silent)

@@ -110,7 +110,7 @@ mod campaign {
         let Some(violation) = outcome.violations.first() else {
             return Ok(outcome.undecided.map_or(Verdict::Sound, Verdict::Undecided));
         };
-        let text = format!("{}: {}", violation.title(), violation.text.trim_end());
+        let text = format!("{}: {}", violation.wrong.title(), violation.text.trim_end());
         Ok(match violation.wrong {
             Wrong::Progress | Wrong::Recovery | Wrong::Available | Wrong::Sessions => {
                 Verdict::Stalled(text)

@@ -12,7 +12,7 @@ use pasc_console::progress::Shared;
 use pasc_console::report::{count, quoted, say};
 use pasc_sim::campaign::on_a_deep_stack;
 use pasc_sim::story::Story;
-use pasc_sim::{Cluster, Report, Scenario, Schedule, Settings, Shrink, Span, Violation, shrink};
+use pasc_sim::{Cluster, Report, Scenario, Schedule, Settings, Shrink, Span, Wrong, shrink};
 use pasc_traces::bounded::read_text;
 use pasc_traces::near::did_you_mean;
 use serde::{Deserialize, Serialize};
@@ -232,7 +232,7 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
         )?;
     }
     let first = outcome.violations.first();
-    let found = first.map_or(NOTHING, Violation::name);
+    let found = first.map_or(NOTHING, |violation| violation.wrong.name());
     let (verdict, text, code) = match (&outcome.undecided, shortfall(&scenario.story, &counts)) {
         (Some(why), _) if found == NOTHING => (Verdict::Undecided, why.clone(), Code::Undecided),
         _ if found != replay.expect => {
@@ -251,7 +251,7 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
 
 /// Refuses names that no run could match. The error is a sentence.
 fn check_names(expect: &str, story: &Story) -> Result<(), String> {
-    let results = Vec::from_iter(Violation::names().chain([NOTHING]));
+    let results = Vec::from_iter(Wrong::ALL.iter().map(Wrong::name).chain([NOTHING]));
     if !results.contains(&expect) {
         let results = results.join(", ");
         return Err(format!(

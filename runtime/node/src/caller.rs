@@ -9,7 +9,6 @@ use crate::tls::{Session, is_refusal};
 use mio::net::TcpStream;
 use mio::{Events, Interest, Poll, Token};
 use std::io::{self, ErrorKind, Read};
-use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 /// The longest answer.
@@ -67,12 +66,7 @@ impl Caller {
     }
 
     /// Adds a connection to a node; its number. It is made when something is sent.
-    pub fn add(&mut self, to: SocketAddr) -> usize {
-        self.add_endpoint(to.into())
-    }
-
-    /// The same for a node that may need TLS.
-    pub fn add_endpoint(&mut self, to: Endpoint) -> usize {
+    pub fn add(&mut self, to: Endpoint) -> usize {
         self.connections.push(Connection {
             to,
             stream: None,

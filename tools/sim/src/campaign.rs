@@ -128,8 +128,8 @@ impl Report {
             if self.violations.len() < MAX_SHOWN {
                 self.violations.push(Found {
                     seed: outcome.seed,
-                    kind: violation.name(),
-                    title: violation.title(),
+                    kind: violation.wrong.name(),
+                    title: violation.wrong.title(),
                     at: violation.at,
                     text: violation.text.clone(),
                 });

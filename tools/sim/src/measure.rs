@@ -44,7 +44,7 @@ pub fn measure(
                 Entry::Occupied(known) => *known.get(),
                 Entry::Vacant(new) => {
                     owners.push(client);
-                    *new.insert(caller.add_endpoint(endpoint_of(node).map_err(Error::File)?))
+                    *new.insert(caller.add(endpoint_of(node).map_err(Error::File)?))
                 }
             };
             caller.send(connection, &frame);

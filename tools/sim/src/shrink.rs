@@ -3,7 +3,7 @@
 //! In: a scenario whose run has a violation. Out: one that has a violation of the same sort, with fewer
 //! faults, operations and disturbances; no part of those that were tried can be left out.
 
-use crate::check::history::{Outcome, Violation};
+use crate::check::history::{Outcome, Violation, Wrong};
 use crate::cluster::Cluster;
 use crate::scenario::Scenario;
 use crate::schedule::{Clock, Happening, Planned, Schedule};
@@ -14,8 +14,8 @@ use std::collections::BTreeMap;
 pub struct Shrink<'c> {
     worker: Worker<'c>,
     settings: Settings,
-    /// The name of the check that fails.
-    wrong: &'static str,
+    /// The check that fails.
+    wrong: Wrong,
     /// The smallest so far.
     best: Scenario,
     /// Runs that it may still take.
@@ -38,7 +38,7 @@ impl<'c> Shrink<'c> {
         let Some(first) = outcome.violations.first() else {
             return Ok(None);
         };
-        let wrong = first.name();
+        let wrong = first.wrong.clone();
         // What triggered by answers triggers at its time, so that it still does with fewer operations.
         let timed = timed(&scenario.schedule, &outcome);
         let mut shrink = Shrink {
@@ -96,7 +96,7 @@ impl<'c> Shrink<'c> {
         }
         self.left -= 1;
         (self.worker.progress)(0);
-        let is_same = |violation: &Violation| violation.name() == self.wrong;
+        let is_same = |violation: &Violation| violation.wrong == self.wrong;
         let ran = self.worker.run(&scenario, self.settings);
         let fails = ran.is_ok_and(|(outcome, _)| outcome.violations.iter().any(is_same));
         if fails {

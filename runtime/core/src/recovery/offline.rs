@@ -249,11 +249,6 @@ impl Offline {
         self.last_batch.map(id_of)
     }
 
-    /// The identity of the cluster that the state was loaded from, as `pasc status` shows it.
-    pub fn cluster_identity(&self) -> Option<&str> {
-        self.identity.as_ref()?.id()
-    }
-
     /// The machine of a process.
     pub fn machine(&mut self, address: &str) -> Option<&mut Machine> {
         let process = self.processes.iter_mut().find(|it| it.address() == address);

@@ -45,7 +45,7 @@ mod unsupported;
 
 pub use error::NativeError;
 pub use report::{Replayed, Report, Silent};
-pub use settings::{INTERPRETER, Only, Part, Preset, Progress, Settings, Setup, Target};
+pub use settings::{INTERPRETER, Only, Part, Preset, Progress, Settings, Target};
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 pub use unsupported::{PROCESS, replay, run, serve};
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -11,18 +11,8 @@ pub const INTERPRETER: &str = "interpreter";
 /// For [`Part::within`]: each jump skips or repeats only a few instructions.
 pub(crate) const NEARBY: &str = "nearby";
 
-/// How the process runs, beyond its [`Settings`].
-#[derive(Clone, Copy, Default)]
-pub struct Setup<'w> {
-    /// The process repairs, and meets the old damage of this workload.
-    pub repair: Option<&'w Workload>,
-    /// The process runs the code for two cores.
-    pub two_cores: bool,
-}
-
 /// A program, how it starts, and what it is given.
-#[derive(Clone, Debug)]
-pub struct Target {
+pub struct Target<'w> {
     /// The program.
     pub program: Program,
     /// The newer version with which the process is recovered, if it is upgraded.
@@ -31,6 +21,8 @@ pub struct Target {
     pub options: Options,
     /// The inputs, 1 to 4,096.
     pub inputs: Vec<WorkloadInput>,
+    /// With this, the process repairs, and meets the old damage of this workload.
+    pub repair: Option<&'w Workload>,
 }
 
 /// What to run.
@@ -40,6 +32,8 @@ pub struct Settings {
     pub executable: PathBuf,
     /// How the machine is hardened.
     pub mode: ModeName,
+    /// Whether the process runs the code for two cores.
+    pub two_cores: bool,
     /// What to draw, part by part.
     pub parts: Vec<Part>,
     /// Whether the process takes snapshots and is recovered from them, and faults happen then alone.

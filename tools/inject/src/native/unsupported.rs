@@ -2,7 +2,7 @@
 
 use crate::native::error::NativeError;
 use crate::native::report::{Replayed, Report};
-use crate::native::settings::{Progress, Settings, Setup, Target};
+use crate::native::settings::{Progress, Settings, Target};
 use std::process::ExitCode;
 
 /// The argument that makes the executable the process under test.
@@ -17,13 +17,12 @@ pub fn serve() -> ExitCode {
 pub fn run(
     _: &Target,
     _: &Settings,
-    _: Setup,
     _: &(dyn Fn(Progress) + Sync),
 ) -> Result<Vec<Report>, NativeError> {
     Err(NativeError::Unsupported)
 }
 
 /// An error.
-pub fn replay(_: &Target, _: &Settings, _: Setup, _: &str) -> Result<Replayed, NativeError> {
+pub fn replay(_: &Target, _: &Settings, _: &str) -> Result<Replayed, NativeError> {
     Err(NativeError::Unsupported)
 }

@@ -75,9 +75,26 @@ pub enum Wrong {
     Available,
     /// A healthy majority keeps the session of a dead client.
     Sessions,
+    /// The optimised and the unoptimised build of a process disagree.
+    Miscompile,
 }
 
 impl Wrong {
+    /// Every check.
+    pub const ALL: [Wrong; 11] = [
+        Wrong::Invariant,
+        Wrong::Linearizability,
+        Wrong::Kept,
+        Wrong::Agreement,
+        Wrong::Progress,
+        Wrong::Confinement,
+        Wrong::Recovery,
+        Wrong::Errors,
+        Wrong::Available,
+        Wrong::Sessions,
+        Wrong::Miscompile,
+    ];
+
     /// Its name in JSON and in replay files.
     pub fn name(&self) -> &'static str {
         match self {
@@ -91,6 +108,7 @@ impl Wrong {
             Wrong::Errors => "errors",
             Wrong::Available => "available",
             Wrong::Sessions => "sessions",
+            Wrong::Miscompile => "miscompile",
         }
     }
 
@@ -107,11 +125,10 @@ impl Wrong {
             Wrong::Errors => "runtime error",
             Wrong::Available => "majority unavailable",
             Wrong::Sessions => "session never ends",
+            Wrong::Miscompile => "bug in pasc",
         }
     }
 }
-
-const MISCOMPILE: &str = "miscompile";
 
 /// A failed check.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -122,50 +139,6 @@ pub struct Violation {
     pub at: u64,
     /// A sentence, and lines that show it.
     pub text: String,
-}
-
-impl Violation {
-    /// All that [`Violation::name`] can return.
-    pub fn names() -> impl Iterator<Item = &'static str> {
-        use Wrong::*;
-        let all = [
-            Invariant,
-            Linearizability,
-            Kept,
-            Agreement,
-            Progress,
-            Confinement,
-            Recovery,
-            Errors,
-            Available,
-            Sessions,
-        ];
-        all.into_iter()
-            .map(|wrong| wrong.name())
-            .chain([MISCOMPILE])
-    }
-
-    /// The name of its check in JSON and in replay files.
-    pub fn name(&self) -> &'static str {
-        match self.is_miscompile() {
-            true => MISCOMPILE,
-            false => self.wrong.name(),
-        }
-    }
-
-    /// What happened, in a few words.
-    pub fn title(&self) -> &'static str {
-        match self.is_miscompile() {
-            true => "bug in pasc",
-            false => self.wrong.title(),
-        }
-    }
-
-    /// Whether two builds of one process disagree. [`Wrong`] is exhaustive, so this has no variant of its own.
-    fn is_miscompile(&self) -> bool {
-        let first = self.text.lines().next().unwrap_or_default();
-        self.wrong == Wrong::Agreement && first.ends_with(pasc_run::compare::HEADLINE)
-    }
 }
 
 /// The result of a run.

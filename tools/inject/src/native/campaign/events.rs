@@ -3,7 +3,7 @@
 use crate::ModeName;
 use crate::native::child::protocol::{Event, Given, GivenInput, MAX_INPUTS};
 use crate::native::error::NativeError;
-use crate::native::settings::{Settings, Setup, Target};
+use crate::native::settings::{Settings, Target};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;
 
@@ -13,11 +13,7 @@ const RECOVERIES: usize = 3;
 const RECORDS: usize = 3;
 
 /// The workload as the process takes it.
-pub(crate) fn given(
-    target: &Target,
-    settings: &Settings,
-    Setup { repair, two_cores }: Setup,
-) -> Result<Vec<u8>, NativeError> {
+pub(crate) fn given(target: &Target, settings: &Settings) -> Result<Vec<u8>, NativeError> {
     match target.inputs.len() {
         0 => return Err(NativeError::NoInputs),
         1..=MAX_INPUTS => {}
@@ -30,7 +26,7 @@ pub(crate) fn given(
     }
     .sealed();
     let limit = |name: &str| Some((name.to_owned(), options.limits.get(name)?));
-    let repair = repair.filter(|_| settings.mode != ModeName::Plain);
+    let repair = target.repair.filter(|_| settings.mode != ModeName::Plain);
     let mut events = events(target, settings.recovery);
     for event in &mut events {
         if let Event::Input(input) = event {
@@ -54,7 +50,7 @@ pub(crate) fn given(
         digest: options.digest,
         events,
         repairs: repair.is_some(),
-        two_cores,
+        two_cores: settings.two_cores,
     };
     postcard::to_stdvec(&given).map_err(|error| NativeError::Start(error.to_string()))
 }

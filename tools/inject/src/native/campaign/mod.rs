@@ -18,7 +18,7 @@ use crate::framework::workers::{BLOCK_SIZE, Workers};
 use crate::native::child::protocol::Event;
 use crate::native::error::NativeError;
 use crate::native::report::{Head, INSIDE, Report, Row, Silent, Time};
-use crate::native::settings::{Progress, Settings, Setup, Target};
+use crate::native::settings::{Progress, Settings, Target};
 use crate::native::tracer::code::Code;
 use crate::native::tracer::server::Server;
 use crate::native::tracer::watchdog::{Watch, with_watchdog};
@@ -45,12 +45,11 @@ const STACK_BYTES: usize = 2 << 20;
 pub fn run(
     target: &Target,
     settings: &Settings,
-    setup: Setup,
     progress: OnProgress,
 ) -> Result<Vec<Report>, NativeError> {
     let campaign = Campaign {
         settings,
-        given: given(target, settings, setup)?,
+        given: given(target, settings)?,
         workers: Workers {
             threads: settings.threads.max(1),
             stack_bytes: STACK_BYTES,

@@ -6,7 +6,7 @@ use super::reference::{self, Steps};
 use super::subject::Subject;
 use crate::native::error::NativeError;
 use crate::native::report::Replayed;
-use crate::native::settings::{Settings, Setup, Target};
+use crate::native::settings::{Settings, Target};
 use crate::native::tracer::code::{Code, Name};
 use crate::native::tracer::server::Server;
 use crate::native::tracer::tracee::Tracee;
@@ -21,14 +21,9 @@ const TURNS: usize = 40;
 const MAX_TURNED: usize = 20_000;
 
 /// Lets one fault happen, by its name.
-pub fn replay(
-    target: &Target,
-    settings: &Settings,
-    setup: Setup,
-    fault: &str,
-) -> Result<Replayed, NativeError> {
+pub fn replay(target: &Target, settings: &Settings, fault: &str) -> Result<Replayed, NativeError> {
     let fault = parse(fault).map_err(NativeError::NoFault)?;
-    let given = given(target, settings, setup)?;
+    let given = given(target, settings)?;
     let inputs = events(target, settings.recovery).len();
     if fault.input as usize >= inputs {
         let why = format!("the trace has inputs 1 to {inputs}");

@@ -82,7 +82,7 @@ pub(super) fn judge_process(context: &mut Context, process: usize, event: &Proce
             Wrong::Confinement,
             ": a wrong message or record left with a valid CRC".to_owned(),
         ),
-        ProcessEvent::Miscompiled => (Wrong::Agreement, String::new()),
+        ProcessEvent::Miscompiled => (Wrong::Miscompile, String::new()),
         _ => return Ok(()),
     };
     let address = cluster.address(process);

@@ -104,7 +104,7 @@ impl World<'_> {
         let line = violation.text.lines().next().unwrap_or_default();
         self.note(Entry::All {
             sort: Sort::Wrong,
-            text: format!("{}: {line}", violation.title()),
+            text: format!("{}: {line}", violation.wrong.title()),
         });
         self.outcome.violations.push(violation);
     }
