@@ -73,7 +73,7 @@ fn violation(seed: u64, title: &str, at: u64, text: &str) -> String {
 
 /// The failed checks of one run.
 pub(super) fn violations(seed: u64, of: &[Violation]) -> String {
-    let line = |of: &Violation| violation(seed, of.title(), of.at, &of.text);
+    let line = |of: &Violation| violation(seed, of.wrong.title(), of.at, &of.text);
     of.iter().map(line).collect()
 }
 
@@ -105,6 +105,6 @@ pub(super) fn verdict(report: &Report, next: impl FnOnce(u64) -> String) -> Stri
 pub(super) fn expected(expected: &str, found: Option<&Violation>) -> String {
     match found {
         None => "no violations, as expected".to_owned(),
-        Some(found) => format!("{}, as expected (`{expected}`)", found.title()),
+        Some(found) => format!("{}, as expected (`{expected}`)", found.wrong.title()),
     }
 }
