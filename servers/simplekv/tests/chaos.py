@@ -37,7 +37,7 @@ def main() -> None:
     options = parser.parse_args()
     isolate()
     # A write has to be on two nodes to survive the loss of a disk. Tombstones go early, so that backups outlive them.
-    nodes = cluster(['params.grace="5s"', "params.majority=true" if options.majority else "params.writes=2"])
+    nodes = cluster(["params.majority=true" if options.majority else "params.writes=2"])
     separate(nodes)
     with serving(nodes):
         faults = Faults(nodes, options.majority, options.seed)
