@@ -12,7 +12,7 @@ use std::fmt::Write;
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-use pasc_lang::{SourceFile, compile_tests};
+use pasc_lang::{Options, SourceFile, compile_with};
 
 /// The least number of lines.
 const LINES: usize = 10_000;
@@ -202,7 +202,7 @@ fn is_quick(text: String) -> bool {
     let mut times = Vec::new();
     for _ in 0..ROUNDS {
         let start = Instant::now();
-        let compiled = compile_tests(&source);
+        let compiled = compile_with(&source, Options::with_tests);
         times.push(start.elapsed());
         if let Err(found) = compiled {
             for one in found.iter().filter(|one| one.is_error()).take(3) {

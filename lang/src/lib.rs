@@ -35,7 +35,6 @@ pub mod testing;
 mod typed;
 mod typing;
 
-pub use codegen::{CompiledTests, Expected, Step, StepKind, TestCase};
 pub use diagnostics::{
     Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
 };
@@ -60,7 +59,7 @@ use codegen::Build;
 use pasc_vm::Program;
 use pasc_vm::cores;
 use std::hint::black_box;
-use testing::{Extras, Tested};
+use testing::{Extras, Script};
 
 /// Checks a program and its tests as far as compiling them goes; without errors there
 /// are only warnings left. Only this function warns of implicit copies.
@@ -80,34 +79,45 @@ pub fn trees(source: &SourceFile) -> Result<Trees, Vec<Diagnostic>> {
     typing::trees(&resolve::load(source))
 }
 
-/// A program for the machine, and what is of no use in its source.
+/// What to compile. The default is the program as a server runs it.
+#[derive(Clone, Copy, Default, Debug)]
+pub struct Options {
+    /// Leaves out the optimiser, inlining and copy elision. The program means the same and has the same state, but needs more
+    /// instructions, calls and temporary memory.
+    pub unoptimised: bool,
+    pub tests: bool,
+    pub extras: Extras,
+}
+
+impl Options {
+    pub fn with_tests() -> Options {
+        Options {
+            tests: true,
+            ..Options::default()
+        }
+    }
+}
+
 #[derive(Debug)]
 pub struct Compiled {
-    /// The program.
     pub program: Program,
-    /// Warnings.
+    /// In the order of the source; empty without [`Options::tests`].
+    pub tests: Vec<Script>,
     pub warnings: Vec<Diagnostic>,
 }
 
-/// Compiles a program without its tests, twice: see [`seal`].
+/// [`compile_with`] the default options.
 pub fn compile(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_twice::<true, false>(source, Extras::default).map(|it| CompiledTests::from(it).into())
+    compile_with(source, Options::default)
 }
 
-/// The same as [`compile`], but without the optimiser, inlining and copy elision. The program means the same and has
-/// the same state, but needs more instructions, calls and temporary memory.
-pub fn compile_unoptimised(source: &SourceFile) -> Result<Compiled, Vec<Diagnostic>> {
-    compile_twice::<false, false>(source, Extras::default).map(|it| CompiledTests::from(it).into())
-}
-
-/// Compiles a program and its tests, twice: see [`seal`].
-pub fn compile_tests(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
-    compile_twice::<true, true>(source, Extras::default).map(CompiledTests::from)
-}
-
-/// The same as [`compile_tests`], but without optimisations, like [`compile_unoptimised`].
-pub fn compile_tests_unoptimised(source: &SourceFile) -> Result<CompiledTests, Vec<Diagnostic>> {
-    compile_twice::<false, true>(source, Extras::default).map(CompiledTests::from)
+/// Compiles a program twice: see [`seal`]. Each compilation calls `options`, because in a value that they shared, one flipped bit
+/// would change both alike.
+pub fn compile_with(
+    source: &SourceFile,
+    options: impl Fn() -> Options + Sync,
+) -> Result<Compiled, Vec<Diagnostic>> {
+    compile_twice(source, &options)
 }
 
 /// Compiles a program once, for the search for miscompiles. The program is neither sealed nor verified, so nothing
@@ -127,38 +137,19 @@ pub fn compile_once(source: &SourceFile, optimises: bool) -> Result<Program, Vec
     Ok(codegen::generate_unverified(&module, &files, build)?.program)
 }
 
-impl From<Tested> for CompiledTests {
-    fn from(tested: Tested) -> CompiledTests {
-        CompiledTests {
-            program: tested.program,
-            tests: tested.tests.into_iter().map(|it| it.case).collect(),
-            warnings: tested.warnings,
-        }
-    }
-}
-
-impl From<CompiledTests> for Compiled {
-    fn from(compiled: CompiledTests) -> Compiled {
-        Compiled {
-            program: compiled.program,
-            warnings: compiled.warnings,
-        }
-    }
-}
-
-/// The settings are constants because variables would be shared: one flipped bit would change both compilations alike.
-fn compile_twice<const OPTIMISES: bool, const WITH_TESTS: bool>(
+fn compile_twice(
     source: &SourceFile,
-    extras: impl Fn() -> Extras + Sync,
-) -> Result<Tested, Vec<Diagnostic>> {
-    let once = || -> Result<Tested, Vec<Diagnostic>> {
-        let (module, files, warnings) = checked(black_box(source), extras())?;
+    options: &(dyn Fn() -> Options + Sync),
+) -> Result<Compiled, Vec<Diagnostic>> {
+    let once = || -> Result<Compiled, Vec<Diagnostic>> {
+        let options = black_box(options)();
+        let (module, files, warnings) = checked(black_box(source), options.extras)?;
         let build = Build {
-            optimises: OPTIMISES,
-            with_tests: WITH_TESTS,
+            optimises: !options.unoptimised,
+            with_tests: options.tests,
         };
         let generated = codegen::generate(&module, &files, build)?;
-        Ok(Tested {
+        Ok(Compiled {
             program: generated.program,
             tests: generated.tests,
             warnings,
@@ -194,12 +185,7 @@ type Checked = (typed::Module, resolve::Files, Vec<Diagnostic>);
 
 /// The checked program with its warnings, or its errors and warnings.
 fn checked(source: &SourceFile, extras: Extras) -> Result<Checked, Vec<Diagnostic>> {
-    let library = if extras.released_library {
-        pasc_stdlib::released::module
-    } else {
-        pasc_stdlib::module
-    };
-    checked_files(source, resolve::load_with(source, library), extras)
+    checked_files(source, resolve::load(source), extras)
 }
 
 fn checked_files(

@@ -6,7 +6,7 @@ use pasc_cluster::remote::{Session, from_json};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_host::Span;
-use pasc_lang::StepKind;
+use pasc_lang::testing::Action;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::process::Options;
 use std::io::ErrorKind;
@@ -108,18 +108,19 @@ fn from_source(path: &Path, options: &Options, args: &SendArgs) -> Result<Vec<u8
         "\ntest \"message\" {{\n    send {} from \"sender\"\n}}\n",
         args.message
     );
-    let compiled = pasc_lang::compile_tests(&source);
+    let compiled = pasc_lang::compile_with(&source, pasc_lang::Options::with_tests);
     let mut compiled = compiled.map_err(|diagnostics| load::refused(&diagnostics, &source))?;
     // The source is not what was read. The node checks the message anyway.
     compiled.program.digest = None;
     let no_message = || Failed::usage("expected one message, such as `Increment { by: 2 }`");
-    let steps = compiled.tests.last().map(|test| test.steps.as_slice());
-    let Some([step]) = steps else {
+    let test = compiled.tests.last().ok_or_else(no_message)?;
+    let [step] = &test.steps[..] else {
         return Err(no_message());
     };
-    let StepKind::Send { probe, .. } = &step.kind else {
+    let Action::Send(probe, _) = step.action else {
         return Err(no_message());
     };
-    let frame = pasc_run::test::message(&compiled.program, options, *probe, [&args.from, &args.to]);
+    let probe = test.handler(probe);
+    let frame = pasc_run::test::message(&compiled.program, options, probe, [&args.from, &args.to]);
     frame.map_err(|error| Failed::usage(format!("the message: {error}")))
 }

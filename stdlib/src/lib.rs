@@ -3,8 +3,6 @@
 //! In: a name. Out: the text of the module. The native functions of the language are in the machine's
 //! own registry, `pasc_vm::natives`.
 
-pub mod released;
-
 macro_rules! modules {
     ($($name:literal)+) => {
         /// Every module, by name.

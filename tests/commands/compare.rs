@@ -3,7 +3,7 @@
 //! The compiler has no known miscompile, so the tests compile the two builds from slightly different sources.
 
 use crate::common::{file, folder, pasc, text};
-use pasc_lang::{SourceFile, compile, compile_tests, compile_tests_unoptimised};
+use pasc_lang::{SourceFile, compile, compile_with};
 use pasc_run::compare::{Builds, Effort, Tally};
 use pasc_run::test::FailedTest;
 use std::path::Path;
@@ -40,15 +40,17 @@ test "it passes" {
 
 /// Runs the first test of `optimised`, and compares it with the unoptimised build of another source.
 fn compared(optimised: &str, unoptimised: &str, effort: Effort) -> Result<Tally, FailedTest> {
-    let optimised = compile_tests(&SourceFile::new("p.pasc", optimised)).unwrap();
-    let unoptimised = compile_tests_unoptimised(&SourceFile::new("p.pasc", unoptimised)).unwrap();
+    let build = |text, unoptimised| {
+        let options = || pasc_lang::Options {
+            unoptimised,
+            ..pasc_lang::Options::with_tests()
+        };
+        compile_with(&SourceFile::new("p.pasc", text), options).unwrap()
+    };
+    let optimised = build(optimised, false);
+    let unoptimised = build(unoptimised, true);
     let builds = Builds::new(&optimised.program, &unoptimised.program).unwrap();
-    pasc_run::test::compare(
-        builds,
-        &pasc_lang::testing::Script::of(&optimised.tests[0]),
-        "p",
-        effort,
-    )
+    pasc_run::test::compare(builds, &optimised.tests[0], "p", effort)
 }
 
 fn changed(source: &str, from: &str, to: &str) -> String {

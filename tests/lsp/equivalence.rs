@@ -62,7 +62,9 @@ impl Sources {
         let source = |(name, file): &(String, usize)| SourceFile::new(name, &self.texts[*file]);
         let programs = self.programs.iter().take(2).map(|files| {
             let main = source(&files[0]).with_modules(files[1..].iter().map(source).collect());
-            let program = pasc_lang::compile_tests(&main).unwrap().program;
+            let program = pasc_lang::compile_with(&main, pasc_lang::Options::with_tests)
+                .unwrap()
+                .program;
             [program.code, program.constants]
         });
         programs.collect()

@@ -79,10 +79,11 @@ pub(crate) const OWN_ADDRESS: &str = "self";
 static PROGRAMS: LazyLock<Vec<Program>> = LazyLock::new(|| {
     let compiled = SOURCES.iter().map(|(name, text)| {
         let source = SourceFile::new(*name, *text);
-        let compiled = pasc_lang::compile_tests(&source).unwrap_or_else(|errors| {
-            let shown = errors.iter().map(|error| pasc_lang::render(error, &source));
-            panic!("{}", shown.collect::<String>())
-        });
+        let compiled = pasc_lang::compile_with(&source, pasc_lang::Options::with_tests)
+            .unwrap_or_else(|errors| {
+                let shown = errors.iter().map(|error| pasc_lang::render(error, &source));
+                panic!("{}", shown.collect::<String>())
+            });
         let mut program = compiled.program;
         program.debug.source_text.clear();
         program.debug.names.clear();

@@ -28,7 +28,7 @@ pub(crate) fn case(corpus: &Corpus, dice: &mut Dice, tally: &mut Tally) {
 /// Compiles a text and, if it is a program, lets it handle messages. Returns whether it is one.
 pub(crate) fn run(text: String, dice: &mut Dice, tally: &mut Tally) -> bool {
     let source = SourceFile::new("mutant.pasc", text);
-    let compiled = match pasc_lang::compile_tests(&source) {
+    let compiled = match pasc_lang::compile_with(&source, pasc_lang::Options::with_tests) {
         Ok(compiled) => compiled,
         Err(diagnostics) => {
             tally.count("sources refused");

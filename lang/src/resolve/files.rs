@@ -111,15 +111,8 @@ fn can_meet(first: &str, second: &str) -> bool {
     depth(&first) == depth(&second) && steps.all(|(a, b)| a == b || *a == ".." || *b == "..")
 }
 
-/// Gives the text of a module of the standard library.
-type Library = fn(&str) -> Option<&'static str>;
-
 /// Puts the files of a program together.
 pub(crate) fn load(source: &SourceFile) -> Files {
-    load_with(source, pasc_stdlib::module)
-}
-
-pub(crate) fn load_with(source: &SourceFile, library: Library) -> Files {
     let texts: Vec<&str> = source.files().map(|(file, _)| &*file.text).collect();
     let mut files = Files {
         source: SourceFile::new(&source.name, texts.join("\n")),
@@ -141,7 +134,7 @@ pub(crate) fn load_with(source: &SourceFile, library: Library) -> Files {
             let used = if user.is_library { user.used } else { span };
             let base = if next == 0 { "" } else { &user.name }.to_string();
             let index = match &found {
-                Use::Library(path) => files.add_library(library, path, used),
+                Use::Library(path) => files.add_library(path, used),
                 Use::File(path) => files.add_file(source, &base, path, used),
             };
             let uses = &mut files.parts[next].uses;
@@ -250,10 +243,10 @@ impl Files {
     }
 
     /// The part that `use std.name` stands for.
-    fn add_library(&mut self, library: Library, path: &[ast::Name], used: Span) -> Option<usize> {
+    fn add_library(&mut self, path: &[ast::Name], used: Span) -> Option<usize> {
         let names: Vec<&str> = path.iter().map(|name| name.text.as_str()).collect();
         let found = match names[..] {
-            ["std", module] => library(module).map(|text| (module, text)),
+            ["std", module] => pasc_stdlib::module(module).map(|text| (module, text)),
             _ => None,
         };
         let Some((module, text)) = found else {

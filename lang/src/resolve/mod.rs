@@ -11,7 +11,7 @@ mod types;
 
 pub(crate) use declarations::resolve;
 pub use declarations::{MAX_DECLARATIONS, MAX_FIELDS};
-pub(crate) use files::{Files, Part, load, load_with};
+pub(crate) use files::{Files, Part, load};
 pub use files::{MAX_MODULES, used_files};
 pub(crate) use names::*;
 pub(crate) use types::TYPE_NAMES;

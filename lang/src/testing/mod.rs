@@ -2,50 +2,16 @@
 
 mod joint;
 
-use pasc_vm::{Program, Value};
+use pasc_vm::Value;
 
 pub use crate::codegen::Script;
 use crate::syntax::{Token, lex, literals};
 pub use crate::typed::script::*;
 pub use crate::typing::Extras;
-use crate::{Compiled, Diagnostic, SourceFile, compile_twice};
+use crate::{Diagnostic, SourceFile};
 pub use joint::Joint;
 
-#[derive(Debug)]
-pub struct Tested {
-    pub program: Program,
-    pub tests: Vec<Script>,
-    pub warnings: Vec<Diagnostic>,
-}
-
-/// Like [`crate::compile`], with code that reports to a tool.
-pub fn compile(
-    source: &SourceFile,
-    optimises: bool,
-    extras: Extras,
-) -> Result<Compiled, Vec<Diagnostic>> {
-    let Tested {
-        program, warnings, ..
-    } = match optimises {
-        true => compile_twice::<true, false>(source, || extras)?,
-        false => compile_twice::<false, false>(source, || extras)?,
-    };
-    Ok(Compiled { program, warnings })
-}
-
-/// The same with its tests.
-pub fn compile_tests(
-    source: &SourceFile,
-    optimises: bool,
-    extras: Extras,
-) -> Result<Tested, Vec<Diagnostic>> {
-    match optimises {
-        true => compile_twice::<true, true>(source, || extras),
-        false => compile_twice::<false, true>(source, || extras),
-    }
-}
-
-/// The warnings or errors that [`compile_tests`] would give, apart from those about the size of the code.
+/// The warnings or errors that compiling a program with its tests would give, apart from those about the size of the code.
 pub fn check(source: &SourceFile, extras: Extras) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
     crate::checked(source, extras).map(|(_, _, warnings)| warnings)
 }

@@ -26,11 +26,13 @@ pub struct Step {
     pub action: Action,
 }
 
-/// See [`crate::Expected`].
+/// A message that a test expects.
 #[derive(Clone, Debug)]
 pub struct Expected {
     pub message: MessageId,
+    /// Sends the process a message with the expected fields, and all others empty. `None` if no field matters.
     pub probe: Option<ProbeId>,
+    /// The numbers of the fields that matter.
     pub fields: Vec<usize>,
     pub to: Option<Operand<String>>,
 }

@@ -26,8 +26,6 @@ pub struct Extras {
     pub sides: bool,
     /// The tests of the test files that the main file uses; see [`crate::testing::Joint`].
     pub joint: bool,
-    /// The library's code of 0.1.3 in place of today's, to compare a program with a listing of that release.
-    pub released_library: bool,
 }
 
 pub(super) fn has_effect(span: Span) -> Diagnostic {

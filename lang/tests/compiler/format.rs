@@ -72,7 +72,7 @@ fn compiled(path: &Path, text: &str) -> Option<Program> {
     // A module may use this file by its name.
     let name = path.file_name().unwrap().to_string_lossy();
     let source = SourceFile::new(name, text).with_modules(modules);
-    let compiled = pasc_lang::compile_tests(&source).ok()?;
+    let compiled = pasc_lang::compile_with(&source, pasc_lang::Options::with_tests).ok()?;
     Some(without_debug(compiled.program))
 }
 

@@ -100,9 +100,9 @@ fn operations_that_cannot_be_done_fail_with_their_codes() {
 }
 
 #[test]
-fn a_released_test_case_runs_a_let_that_no_step_uses() {
+fn a_test_runs_a_let_that_no_step_uses() {
     let text = "test \"t\" {\n    let zero = 0\n    let _ = 1 / zero\n}\n";
-    let compiled = pasc_lang::compile_tests(&SourceFile::new("let.pasc", text)).unwrap();
+    let compiled = compiled(&SourceFile::new("let.pasc", text));
     let failure = run(&compiled.program, &compiled.tests[0]).unwrap_err();
     assert!(
         failure.starts_with("line 3: ") && failure.contains("R02"),

@@ -130,7 +130,7 @@ fn apply(text: &mut String, change: &Change) {
 /// Compiles the text; a program that comes out must start.
 fn survives(text: &str) {
     let source = SourceFile::new("mutant.pasc", text);
-    match pasc_lang::compile_tests(&source) {
+    match pasc_lang::compile_with(&source, pasc_lang::Options::with_tests) {
         Ok(compiled) => {
             pasc_vm::verify::verify(&compiled.program).unwrap();
             // An initial value may overflow, a parameter may be missing: errors of the run, no traps.

@@ -1,7 +1,8 @@
-//! Runs compiled programs and their tests on the machine.
+//! Runs compiled programs and their tests on the machine. This runner shares no code with that of `pasc test`, and knows only the
+//! simple steps.
 
 use pasc_host::timers;
-use pasc_lang::{Expected, StepKind, TestCase};
+use pasc_lang::testing::{Action, Assertion, Expected, Operand, ProbeId, Script};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::{Failure, Handled, Hardened, Input, Mode, Options, Plain, Process};
 use pasc_vm::program::{HandlerId, HandlerKind};
@@ -13,6 +14,7 @@ const OWN_ADDRESS: &str = "process";
 /// A process under test and the frames that it sent and nobody expected yet.
 struct Runner<'p, M: Mode> {
     program: &'p Program,
+    test: &'p Script,
     own: &'p str,
     process: Process<M>,
     sent: Vec<Vec<u8>>,
@@ -22,20 +24,21 @@ struct Runner<'p, M: Mode> {
 }
 
 /// Runs one test in every mode, all of which must agree. The error says what went wrong and on which line.
-pub(crate) fn run(program: &Program, test: &TestCase) -> Result<(), String> {
+pub(crate) fn run(program: &Program, test: &Script) -> Result<(), String> {
     let plain = run_in::<Plain>(program, test);
     assert_eq!(plain, run_in::<Hardened>(program, test), "{}", test.name);
     plain
 }
 
 /// Runs one test in one mode.
-pub(crate) fn run_in<M: Mode>(program: &Program, test: &TestCase) -> Result<(), String> {
+pub(crate) fn run_in<M: Mode>(program: &Program, test: &Script) -> Result<(), String> {
     let own = test.own.as_deref().unwrap_or(OWN_ADDRESS);
     let mut options = Options::reproducible(own);
     options.params = test.params.clone();
     let process = Process::start(program, &options).map_err(|error| error.to_string())?;
     let mut runner: Runner<'_, M> = Runner {
         program,
+        test,
         own,
         process,
         sent: Vec::new(),
@@ -44,21 +47,23 @@ pub(crate) fn run_in<M: Mode>(program: &Program, test: &TestCase) -> Result<(), 
         timers: timers::Timers::default(),
     };
     for step in &test.steps {
+        let before = &program.debug.source_text[..step.span.start as usize];
+        let line = 1 + before.matches('\n').count();
         runner
-            .step(&step.kind)
-            .map_err(|error| format!("line {}: {error}", step.line))?;
+            .step(&step.action)
+            .map_err(|error| format!("line {line}: {error}"))?;
     }
     Ok(())
 }
 
 impl<M: Mode> Runner<'_, M> {
-    fn step(&mut self, step: &StepKind) -> Result<(), String> {
+    fn step(&mut self, step: &Action) -> Result<(), String> {
         match step {
-            StepKind::Start => self.handle(&start_input())?,
-            StepKind::Advance { micros } => self.advance(*micros)?,
-            StepKind::Send { probe, from } => self.send(*probe, from)?,
-            StepKind::Expect(expected) => self.expect(expected)?,
-            StepKind::ExpectUnordered(all) => {
+            Action::Start => self.handle(&start_input())?,
+            Action::Advance(Operand::Constant(micros)) => self.advance(*micros)?,
+            Action::Send(probe, Operand::Constant(from)) => self.send(*probe, from)?,
+            Action::Expect(expected, None) => self.expect(expected)?,
+            Action::ExpectUnordered(all) => {
                 for expected in all {
                     let sent = self.sent.clone();
                     let fits = (0..sent.len()).any(|at| {
@@ -72,31 +77,35 @@ impl<M: Mode> Runner<'_, M> {
                     }
                 }
             }
-            StepKind::ExpectNothing => {
+            Action::ExpectNothing => {
                 if let Some(frame) = self.sent.first() {
                     return Err(format!("expected nothing, found {}", self.show(frame)));
                 }
             }
-            StepKind::Assert { probe, text } => {
-                let (result, _) = self
-                    .process
-                    .probe(*probe)
-                    .map_err(|error| error.to_string())?;
-                if result != Some(1) {
-                    return Err(format!("`{text}` does not hold"));
-                }
-            }
+            Action::Assert(Assertion { probe, text, .. }) => self.holds(*probe, text)?,
+            // The probe results in `true` unless it fails.
+            Action::Evaluate(name, probe) => self.holds(*probe, &format!("let {name}"))?,
+            other => return Err(format!("only `pasc test` runs {other:?}")),
+        }
+        Ok(())
+    }
+
+    fn holds(&mut self, probe: ProbeId, text: &str) -> Result<(), String> {
+        let probed = self.process.probe(self.test.handler(probe));
+        let (result, _) = probed.map_err(|error| error.to_string())?;
+        if result != Some(1) {
+            return Err(format!("`{text}` does not hold"));
         }
         Ok(())
     }
 
     /// The frame that a probe sends to the process itself.
-    fn probed(&mut self, probe: HandlerId) -> Result<Vec<u8>, Failure> {
-        let (_, mut outputs) = self.process.probe(probe)?;
+    fn probed(&mut self, probe: ProbeId) -> Result<Vec<u8>, Failure> {
+        let (_, mut outputs) = self.process.probe(self.test.handler(probe))?;
         Ok(outputs.next().unwrap().to_vec())
     }
 
-    fn send(&mut self, probe: HandlerId, from: &str) -> Result<(), String> {
+    fn send(&mut self, probe: ProbeId, from: &str) -> Result<(), String> {
         let frame = self.probed(probe).map_err(|error| error.to_string())?;
         let parsed = Frame::parse(&frame).unwrap();
         let header = Header {
@@ -162,7 +171,14 @@ impl<M: Mode> Runner<'_, M> {
             fields,
             to,
         } = expected;
-        let (message, probe, to) = (*message, *probe, to.as_deref());
+        let message = *message;
+        let to = match to {
+            Some(Operand::Computed(_)) => {
+                return Err("only `pasc test` computes a receiver".to_string());
+            }
+            Some(Operand::Constant(to)) => Some(to.as_str()),
+            None => None,
+        };
         if self.sent.is_empty() {
             return Err("expected a message, found nothing".to_string());
         }
@@ -175,7 +191,7 @@ impl<M: Mode> Runner<'_, M> {
         if to.is_some_and(|to| to != found.destination) {
             return Err(format!("expected another destination than that of {shown}"));
         }
-        let Some(probe) = probe else { return Ok(()) };
+        let Some(probe) = *probe else { return Ok(()) };
         let wanted = self.probed(probe).map_err(|error| error.to_string())?;
         let record = self.program.message_record(message).unwrap();
         let wanted = Frame::parse(&wanted).unwrap().body;

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use pasc_lang::{CompiledTests, Diagnostic, SourceFile};
+use pasc_lang::{Compiled, Diagnostic, SourceFile};
 use pasc_vm::Program;
 
 /// Whether long tests run their full form.
@@ -32,8 +32,8 @@ pub(crate) fn rendered(source: &SourceFile, diagnostics: &[Diagnostic]) -> Strin
 }
 
 /// The program and tests of a source that has no errors.
-pub(crate) fn compiled(source: &SourceFile) -> CompiledTests {
-    pasc_lang::compile_tests(source)
+pub(crate) fn compiled(source: &SourceFile) -> Compiled {
+    pasc_lang::compile_with(source, pasc_lang::Options::with_tests)
         .unwrap_or_else(|diagnostics| panic!("{}", rendered(source, &diagnostics)))
 }
 

@@ -2,7 +2,7 @@
 
 use crate::sample;
 use crate::testing::{TestResult, run_tests};
-use pasc_lang::testing::{self, Extras};
+use pasc_lang::testing::Extras;
 use pasc_lang::{Diagnostic, SourceFile};
 use pasc_vm::Program;
 use pasc_vm::program::disassemble::disassemble;
@@ -77,7 +77,10 @@ impl Build {
                 debug: true,
                 ..Extras::default()
             };
-            compiled = testing::compile(source, true, extras)?;
+            compiled = pasc_lang::compile_with(source, || pasc_lang::Options {
+                extras,
+                ..Default::default()
+            })?;
         }
         let program = compiled.program;
         let messages = sample::handled_messages(&program).into_iter();

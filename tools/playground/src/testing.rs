@@ -1,8 +1,8 @@
 //! Runs the tests in a program's main file, with the runner of `pasc test`.
 
 use pasc_host::config::ModeName;
-use pasc_lang::testing::{Extras, Script, compile_tests};
-use pasc_lang::{Diagnostic, SourceFile};
+use pasc_lang::testing::{Extras, Script};
+use pasc_lang::{Diagnostic, Options, SourceFile};
 use pasc_run::test::run_script;
 use pasc_vm::extension::observer::{self, Values};
 use serde::Serialize;
@@ -36,12 +36,15 @@ pub(crate) fn run_tests(
         sides: true,
         ..Extras::default()
     };
-    let tested = compile_tests(source, true, extras)?;
+    let tested = pasc_lang::compile_with(source, || Options {
+        extras,
+        ..Options::with_tests()
+    })?;
     let run = |test: &Script| {
         let ((_, failed), observed) =
             observer::collect(|| run_script(&tested.program, test, own, &[ModeName::Hardened]));
         TestResult {
-            name: test.case.name.clone(),
+            name: test.name.clone(),
             failure: failed.map(|failed| TestFailure {
                 line: failed.line,
                 text: failed.text,

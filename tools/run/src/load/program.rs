@@ -6,8 +6,7 @@ use super::unloaded::Unloaded;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{coloured, say};
 use pasc_host::guard::Damaged;
-use pasc_lang::testing::{self, Extras};
-use pasc_lang::{Diagnostic, MAX_SOURCE_BYTES, SourceFile};
+use pasc_lang::{Diagnostic, MAX_SOURCE_BYTES, Options, SourceFile, compile_with};
 use pasc_traces::bounded::Bounded;
 use pasc_traces::text::{self, Style};
 use pasc_vm::Program;
@@ -38,18 +37,13 @@ pub fn hide_warnings() {
 /// The program as a server runs it, whether or not this command prints the values of `debug`.
 pub fn without_debug(path: &Path) -> Result<Program, Failed> {
     match load(path)? {
-        Loaded::Source(source) => {
-            Ok(compiled_with(path, source, Build::Optimised, true, Extras::default())?.0)
-        }
+        Loaded::Source(source) => Ok(compiled_with(path, source, Build::Optimised, true, false)?.0),
         Loaded::Built(program) => intact(&program, path).map(|()| *program),
     }
 }
 
-fn extras() -> Extras {
-    Extras {
-        debug: KEEPS_DEBUG.load(Ordering::Relaxed),
-        ..Extras::default()
-    }
+fn keeps_debug() -> bool {
+    KEEPS_DEBUG.load(Ordering::Relaxed)
 }
 
 /// What a file holds.
@@ -63,6 +57,17 @@ pub enum Loaded {
 pub enum Build {
     Optimised,
     Unoptimised,
+}
+
+impl Build {
+    fn options(self, keeps_debug: bool) -> Options {
+        let mut options = Options {
+            unoptimised: self == Build::Unoptimised,
+            ..Options::default()
+        };
+        options.extras.debug = keeps_debug;
+        options
+    }
 }
 
 /// The bytes of a source file, its text, and how it was saved.
@@ -134,14 +139,11 @@ pub fn with_coverage(path: &Path, build: Build) -> Result<Program, Failed> {
         Loaded::Source(source) => source,
         Loaded::Built(program) => return intact(&program, path).map(|()| *program),
     };
-    let compiled = testing::compile(
-        &source,
-        build == Build::Optimised,
-        Extras {
-            coverage: true,
-            ..extras()
-        },
-    );
+    let compiled = compile_with(&source, || {
+        let mut options = build.options(keeps_debug());
+        options.extras.coverage = true;
+        options
+    });
     let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
     if !HIDES_WARNINGS.load(Ordering::Relaxed) {
         show(&compiled.warnings, &source);
@@ -170,11 +172,7 @@ pub(crate) fn watching(path: &Path, build: Build, expression: &str) -> Result<Pr
         pasc_traces::literal::source_of(expression)
     );
     let source = SourceFile::new(&source.name, text).with_modules(source.modules);
-    let extras = Extras {
-        debug: true,
-        ..Extras::default()
-    };
-    let mut compiled = testing::compile(&source, build == Build::Optimised, extras).map_err(|found| {
+    let mut compiled = compile_with(&source, || build.options(true)).map_err(|found| {
         let first = found.iter().find(|diagnostic| diagnostic.is_error());
         let problem = first.map_or("", |error| &error.message);
         let hint = first.and_then(|error| error.hint.as_ref()).map(|hint| format!("\n   = {hint}"));
@@ -194,7 +192,7 @@ pub fn unoptimised(path: &Path, program: &Program) -> Result<Program, Failed> {
         Loaded::Source(source) => source,
         Loaded::Built(_) => source_beside(path, program)?,
     };
-    let compiled = pasc_lang::compile_unoptimised(&source);
+    let compiled = compile_with(&source, || Build::Unoptimised.options(false));
     let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
     intact(&compiled.program, path)?;
     source.name_files(&mut compiled.program);
@@ -250,7 +248,7 @@ pub fn compiled(
     build: Build,
     shows_warnings: bool,
 ) -> Result<(Program, Option<SourceFile>), Failed> {
-    compiled_with(path, source, build, shows_warnings, extras())
+    compiled_with(path, source, build, shows_warnings, keeps_debug())
 }
 
 fn compiled_with(
@@ -258,17 +256,11 @@ fn compiled_with(
     source: SourceFile,
     build: Build,
     shows_warnings: bool,
-    extras: Extras,
+    keeps_debug: bool,
 ) -> Result<(Program, Option<SourceFile>), Failed> {
     // The members of a service would each print the same values, so only the simulator's model does.
     let is_member = source.modules.iter().any(|it| it.name == SERVICE_MODULE);
-    let compile = || match build {
-        _ if extras.debug && !is_member => {
-            testing::compile(&source, build == Build::Optimised, extras)
-        }
-        Build::Optimised => pasc_lang::compile(&source),
-        Build::Unoptimised => pasc_lang::compile_unoptimised(&source),
-    };
+    let compile = || compile_with(&source, || build.options(keeps_debug && !is_member));
     // The compiler stops at its first error, which a flipped bit may have caused.
     let compiled = compile().map_err(|diagnostics| match compile() {
         Err(_) if is_as_read(&source) => refused(&diagnostics, &source),

@@ -14,7 +14,6 @@ pub use runner::FailedTest;
 use crate::compare::{Budgeted, Builds, Effort, Tally};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
-use pasc_lang::TestCase;
 use pasc_lang::testing::Script;
 use pasc_traces::Whose;
 use pasc_vm::Program;
@@ -24,23 +23,14 @@ use pasc_vm::program::HandlerId;
 use runner::Runner;
 
 /// Runs a test in each mode. Returns the name of the mode that stands for all in a report, and the failure, if any.
-pub fn run(
-    program: &Program,
-    test: &TestCase,
-    own: &str,
-    modes: &[ModeName],
-) -> (&'static str, Option<FailedTest>) {
-    run_script(program, &Script::of(test), own, modes)
-}
-
-/// Like [`run`]. An observer sees only the first mode.
+/// An observer sees only the first mode.
 pub fn run_script(
     program: &Program,
     test: &Script,
     own: &str,
     modes: &[ModeName],
 ) -> (&'static str, Option<FailedTest>) {
-    let options = options(&test.case, own);
+    let options = options(test, own);
     let run = |mode: &ModeName| {
         let run = || Runner::run(program, test, &options, *mode, None);
         let ran = if *mode == modes[0] {
@@ -66,7 +56,7 @@ pub fn compare(
     own: &str,
     effort: Effort,
 ) -> Result<Tally, FailedTest> {
-    let options = options(&test.case, own);
+    let options = options(test, own);
     let mut compared = Budgeted::new(builds, &options, effort);
     let (program, mode) = (builds.optimised(), ModeName::Plain);
     match Runner::run(program, test, &options, mode, Some(&mut compared)) {
@@ -75,7 +65,7 @@ pub fn compare(
     }
 }
 
-fn options(test: &TestCase, own: &str) -> Options {
+fn options(test: &Script, own: &str) -> Options {
     let options = Options {
         params: test
             .params

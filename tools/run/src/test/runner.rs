@@ -7,8 +7,8 @@ use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
 use pasc_job::machine::Outcome;
+use pasc_lang::FROM_MIGRATION;
 use pasc_lang::testing::{Expected, Operand, ProbeId, Script};
-use pasc_lang::{FROM_MIGRATION, TestCase};
 use pasc_traces::{Record, Whose};
 use pasc_vm::error::RuntimeError;
 use pasc_vm::frame::{self, Frame, Header};
@@ -75,16 +75,16 @@ impl<'a, 'p> Runner<'a, 'p> {
         mode: ModeName,
         mut compared: Option<&mut Budgeted<'p>>,
     ) -> Result<(), FailedTest> {
-        let (test, own) = (&script.case, options.own_address.as_str());
+        let own = options.own_address.as_str();
         let fail = |line| move |(code, text)| FailedTest { code, line, text };
         if let Some(compared) = &mut compared {
             let same = compared.initial_values();
-            same.map_err(|report| fail(test.line)((Code::Found, report)))?;
+            same.map_err(|report| fail(script.line)((Code::Found, report)))?;
         }
         let mut process =
-            start(mode, Whose { program, own }, options, test).map_err(fail(test.line))?;
+            start(mode, Whose { program, own }, options, script).map_err(fail(script.line))?;
         let armed = process.vm.armed_timers().map_err(broken);
-        let timers = Timers::new(&armed.map_err(fail(test.line))?);
+        let timers = Timers::new(&armed.map_err(fail(script.line))?);
         let mut runner = Runner {
             program,
             own,
@@ -103,7 +103,7 @@ impl<'a, 'p> Runner<'a, 'p> {
             deferred: None,
             missing: Vec::new(),
         };
-        runner.check_invariants().map_err(fail(test.line))?;
+        runner.check_invariants().map_err(fail(script.line))?;
         let line = |offset| program.debug.line_and_column(offset).0;
         runner
             .steps(&script.steps)
@@ -307,7 +307,7 @@ fn start<'p>(
     mode: ModeName,
     whose: Whose<'p>,
     options: &'p Options,
-    test: &TestCase,
+    test: &Script,
 ) -> Result<Process<'p>, (Code, String)> {
     let old = Vec::from_iter(
         test.params

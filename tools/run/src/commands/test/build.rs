@@ -6,8 +6,8 @@ use crate::load;
 use crate::test::{FailedTest, compare, run_script};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
-use pasc_lang::SourceFile;
-use pasc_lang::testing::{self, Extras, Script, Tested};
+use pasc_lang::testing::{Extras, Script};
+use pasc_lang::{Compiled, Diagnostic, Options, SourceFile};
 use pasc_vm::Program;
 use pasc_vm::extension::observer::{self, Values};
 use std::path::Path;
@@ -40,7 +40,7 @@ impl Outcome {
 
 pub(super) struct Build {
     source: SourceFile,
-    tested: Tested,
+    tested: Compiled,
     unoptimised: Option<Program>,
 }
 
@@ -52,12 +52,25 @@ pub(super) fn extras() -> Extras {
     }
 }
 
+/// Compiles a program with its tests.
+pub(super) fn compile(
+    source: &SourceFile,
+    optimises: bool,
+    extras: Extras,
+) -> Result<Compiled, Vec<Diagnostic>> {
+    pasc_lang::compile_with(source, || Options {
+        unoptimised: !optimises,
+        tests: true,
+        extras,
+    })
+}
+
 impl Build {
     /// Takes the result of compiling one file. The tests still run if it has no unoptimised build.
     pub(super) fn of_file(
         path: &Path,
         source: &SourceFile,
-        mut tested: Tested,
+        mut tested: Compiled,
         compares: bool,
     ) -> Result<Build, Failed> {
         source.name_files(&mut tested.program);
@@ -77,13 +90,13 @@ impl Build {
         Ok(build)
     }
 
-    /// Compiles the source of a [`testing::Joint`]. If anything goes wrong, each file gets its own build, which reports it.
+    /// Compiles the source of a [`pasc_lang::testing::Joint`]. If anything goes wrong, each file gets its own build, which reports it.
     pub(super) fn of_joint(source: SourceFile, settings: &Settings) -> Option<Build> {
         let extras = Extras {
             joint: true,
             ..extras()
         };
-        let mut tested = testing::compile_tests(&source, settings.optimises, extras).ok()?;
+        let mut tested = compile(&source, settings.optimises, extras).ok()?;
         source.name_files(&mut tested.program);
         let mut build = Build {
             source,
@@ -102,7 +115,7 @@ impl Build {
     ///
     /// Both builds need the same `extras`: a step gets only the variables that its code uses, including those in `debug`.
     fn add_unoptimised(&mut self, extras: Extras) -> Result<(), String> {
-        let mut program = match testing::compile_tests(&self.source, false, extras) {
+        let mut program = match compile(&self.source, false, extras) {
             Ok(compiled) => compiled.program,
             Err(found) => {
                 let first = found.into_iter().find(|it| it.is_error());
@@ -117,11 +130,10 @@ impl Build {
     /// The tests of a file in their order, each with its line.
     pub(super) fn tests_of(&self, file: &SourceFile) -> Vec<(&Script, u32)> {
         let name = |path: &str| Path::new(path).file_name().map(ToOwned::to_owned);
-        let is_own =
-            |test: &&Script| name(&self.source.locate(test.case.span).name) == name(&file.name);
+        let is_own = |test: &&Script| name(&self.source.locate(test.span).name) == name(&file.name);
         let tests = self.tested.tests.iter().filter(is_own);
         tests
-            .map(|test| (test, self.source.position(test.case.span.start).line))
+            .map(|test| (test, self.source.position(test.span.start).line))
             .collect()
     }
 

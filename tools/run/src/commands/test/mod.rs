@@ -227,11 +227,11 @@ impl Run<'_> {
         source: &SourceFile,
         settings: &Settings,
     ) -> Result<Build, Failed> {
-        let tested = testing::compile_tests(source, settings.optimises, build::extras());
+        let tested = build::compile(source, settings.optimises, build::extras());
         let tested = tested.map_err(|found| self.refuse(path, source, &found))?;
         self.show(path, source, &tested.warnings);
         let filter = self.args.filter.as_deref().unwrap_or("");
-        let runs_any = tested.tests.iter().any(|it| it.case.name.contains(filter));
+        let runs_any = tested.tests.iter().any(|it| it.name.contains(filter));
         Build::of_file(path, source, tested, runs_any && settings.effort.is_some())
     }
 
@@ -248,10 +248,10 @@ impl Run<'_> {
             say(format!("{}: no `test` blocks", source.name));
         }
         let filter = self.args.filter.as_deref().unwrap_or("");
-        let (tests, others): (Vec<_>, Vec<_>) = (tests.into_iter().enumerate())
-            .partition(|(_, (test, _))| test.case.name.contains(filter));
+        let (tests, others): (Vec<_>, Vec<_>) =
+            (tests.into_iter().enumerate()).partition(|(_, (test, _))| test.name.contains(filter));
         for (_, (test, _)) in others {
-            self.report.leave_out(&test.case.name);
+            self.report.leave_out(&test.name);
         }
         let rerun = Rerun::new(source, settings.own, settings.optimises);
         if self.args.coverage.is_wanted() {
@@ -292,7 +292,7 @@ impl Run<'_> {
             code = code.max(failed.as_ref().map_or(Code::Done, |failed| failed.code));
             self.report.take(Tested {
                 source,
-                name: &test.case.name,
+                name: &test.name,
                 line,
                 mode,
                 seconds: since.elapsed().as_secs_f64(),

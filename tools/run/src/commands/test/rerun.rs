@@ -5,8 +5,8 @@ use crate::coverage::Coverage;
 use crate::load;
 use crate::test::{FailedTest, run_script};
 use pasc_console::exit::{Code, Failed};
-use pasc_lang::testing::{self, Extras, Tested};
-use pasc_lang::{Diagnostic, SourceFile};
+use pasc_lang::testing::Extras;
+use pasc_lang::{Compiled, Diagnostic, SourceFile};
 use pasc_vm::extension::observer;
 use std::cell::OnceCell;
 
@@ -14,7 +14,7 @@ pub(super) struct Rerun<'a> {
     source: &'a SourceFile,
     own: &'a str,
     optimises: bool,
-    with_sides: OnceCell<Option<Tested>>,
+    with_sides: OnceCell<Option<Compiled>>,
 }
 
 impl<'a> Rerun<'a> {
@@ -58,11 +58,7 @@ impl<'a> Rerun<'a> {
             })
             .map_err(|found| load::refused(&found, self.source))?;
         let ((), observed) = observer::collect(|| {
-            for test in built
-                .tests
-                .iter()
-                .filter(|it| it.case.name.contains(filter))
-            {
+            for test in built.tests.iter().filter(|it| it.name.contains(filter)) {
                 run_script(&built.program, test, self.own, &[ModeName::Plain]);
             }
         });
@@ -70,8 +66,8 @@ impl<'a> Rerun<'a> {
         Ok(())
     }
 
-    fn build(&self, extras: Extras) -> Result<Tested, Vec<Diagnostic>> {
-        let mut built = testing::compile_tests(self.source, self.optimises, extras)?;
+    fn build(&self, extras: Extras) -> Result<Compiled, Vec<Diagnostic>> {
+        let mut built = super::build::compile(self.source, self.optimises, extras)?;
         self.source.name_files(&mut built.program);
         Ok(built)
     }
