@@ -58,13 +58,13 @@ pub(crate) fn program_file(bytes: &[u8], dice: &mut Dice, tally: &mut Tally) {
 
 /// Runs a program that may be anything.
 pub(crate) fn hostile(program: &Program, dice: &mut Dice, tally: &mut Tally) {
-    if dice.one_in(16) {
-        drop(pasc_vm::disassemble::disassemble(program));
-    }
     let Ok(program) = Verified::new(program) else {
         tally.count("programs refused");
         return;
     };
+    if dice.one_in(16) {
+        drop(pasc_run::snapshots::listing::disassembly(program.program()));
+    }
     let case = case(program, dice, false);
     match in_all(&case, tally) {
         Some(()) => tally.count("changed programs run"),

@@ -54,7 +54,7 @@ pub use codec::{end, frame, timer, versions, wire};
 pub use process::recovery::{self, Recovery};
 pub use process::{Batch, Extent, Failure, Hardened, Input, Options, Plain, Process};
 pub use program::{Program, file, float::Float, host_value::Value, types};
-pub use program::{abi, assemble, disassemble, instructions, natives, packing, signature, verify};
+pub use program::{abi, assemble, instructions, natives, packing, signature, verify};
 pub use storage::{released, upgrade};
 
 pub mod record {

@@ -2,7 +2,6 @@
 //! machine in every mode.
 
 use pasc_lang::dump_tokens;
-use pasc_vm::disassemble::disassemble;
 
 use crate::runner::run;
 use crate::support::{compiled, example};
@@ -42,15 +41,6 @@ fn bytecode_of_the_examples() {
         let (constants, code) = (words(&program.constants), words(&program.code));
         let text = format!("constants\n{constants}\ncode\n{code}\n");
         insta::assert_snapshot!(format!("bytecode_{name}"), text);
-    }
-}
-
-#[test]
-fn code_of_the_examples() {
-    for name in EXAMPLES {
-        let source = example(name);
-        let program = pasc_lang::compile(&source).unwrap().program;
-        insta::assert_snapshot!(format!("code_{name}"), disassemble(&program));
     }
 }
 

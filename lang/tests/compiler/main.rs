@@ -6,7 +6,6 @@
 #![allow(clippy::disallowed_methods, reason = "a test reads its files")]
 
 mod cliffs;
-mod code;
 mod constants;
 mod constructs;
 mod containers;

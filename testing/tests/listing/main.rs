@@ -4,6 +4,7 @@
 
 mod cause;
 mod exact;
+mod omitted;
 mod quiet;
 mod reference;
 

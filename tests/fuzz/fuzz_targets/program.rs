@@ -4,7 +4,7 @@
 use libfuzzer_sys::fuzz_target;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Hardened, Options, Process};
-use pasc_vm::{disassemble, file, verify};
+use pasc_vm::{file, verify};
 
 fuzz_target!(|tables: &[u8]| {
     let mut bytes = file::MAGIC.to_vec();
@@ -18,7 +18,7 @@ fuzz_target!(|tables: &[u8]| {
     if verify::verify(&program).is_err() {
         return;
     }
-    let _ = disassemble::disassemble(&program);
+    let _ = pasc_run::snapshots::listing::disassembly(&program);
     let limits = Limits {
         instructions: 20_000,
         call_depth: 20,

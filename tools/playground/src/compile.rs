@@ -4,8 +4,8 @@ use crate::sample;
 use crate::testing::{TestResult, run_tests};
 use pasc_lang::testing::Extras;
 use pasc_lang::{Diagnostic, SourceFile};
+use pasc_run::snapshots::listing::{self, Library};
 use pasc_vm::Program;
-use pasc_vm::program::disassemble::disassemble;
 use serde::{Deserialize, Serialize};
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -70,7 +70,7 @@ impl Build {
     fn new(source: &SourceFile, own: &str) -> Result<Build, Vec<Diagnostic>> {
         let mut compiled = pasc_lang::compile(source)?;
         // The page lists the code that a server would run, which has no `debug` statements.
-        let bytecode = disassemble(&compiled.program);
+        let bytecode = listing::text(&compiled.program, Library::Digests);
         let mut files = std::iter::once(source).chain(&source.modules);
         if files.any(|file| file.text.contains("debug")) {
             let extras = Extras {

@@ -104,7 +104,8 @@ fn the_everyday_commands_work_on_a_new_project() {
         ("run shop/shop.pasc --trace shop/trace.jsonl", "handled"),
         ("test --all shop", "1 trace passed"),
         ("listing shop", "1 listing unchanged"),
-        ("disasm shop/shop.pasc", "load_state"),
+        ("disasm shop/shop.pasc", "  load_state r"),
+        ("disasm shop/shop.pasc", " ; %total = load_state total"),
         ("fmt --check shop", "0 not formatted"),
         ("explain E0102", "# E0102"),
     ] {

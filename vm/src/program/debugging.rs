@@ -39,43 +39,6 @@ impl Debug {
     }
 }
 
-/// Finds the line of a byte of the source in logarithmic time.
-pub(super) struct SourceLines<'d> {
-    debug: &'d Debug,
-    /// The first byte of each line, and its trimmed text. There is at least one line.
-    lines: Vec<(usize, &'d str)>,
-}
-
-impl<'d> SourceLines<'d> {
-    pub(super) fn new(debug: &'d Debug) -> Self {
-        let mut lines = Vec::new();
-        let mut start = 0;
-        for line in debug.source_text.split('\n') {
-            lines.push((start, line.trim()));
-            start += line.len() + 1;
-        }
-        SourceLines { debug, lines }
-    }
-
-    fn index(&self, byte: u32) -> usize {
-        self.lines
-            .partition_point(|(start, _)| *start <= byte as usize)
-            - 1
-    }
-
-    pub(super) fn trimmed(&self, byte: u32) -> &'d str {
-        self.lines[self.index(byte)].1
-    }
-
-    /// The number of the line within its file, from 1.
-    pub(super) fn number(&self, byte: u32) -> u32 {
-        let modules = &self.debug.modules;
-        let after = modules.partition_point(|module| module.start <= byte);
-        let file_start = modules[..after].last().map_or(0, |module| module.start);
-        self.index(byte).saturating_sub(self.index(file_start)) as u32 + 1
-    }
-}
-
 /// Finds the name of a register at a position of the code in logarithmic time.
 pub struct RegisterNames {
     /// The name that a register has from a position on.

@@ -9,7 +9,6 @@ pub mod assemble;
 pub(crate) mod conversion;
 pub mod debugging;
 pub mod decimal;
-pub mod disassemble;
 pub mod end;
 pub mod file;
 pub mod float;

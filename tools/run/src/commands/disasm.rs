@@ -1,6 +1,7 @@
 //! `pasc disasm`: the instructions of a program, with the source lines that they come from.
 
 use crate::load;
+use crate::snapshots::listing;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
@@ -17,6 +18,7 @@ pub struct DisasmArgs {
 /// Writes the listing of a program on the standard output.
 pub fn disasm(args: &DisasmArgs) -> Result<Code, Failed> {
     let program = load::program(&args.file)?;
-    print(pasc_vm::disassemble::disassemble(&program))?;
+    pasc_vm::verify::verify(&program).map_err(|fault| Failed::file(args.file.display(), fault))?;
+    print(listing::disassembly(&program))?;
     Ok(Code::Done)
 }

@@ -28,6 +28,8 @@ pub(super) struct Printer<'p> {
     pub(super) mentioned_types: BTreeSet<TypeId>,
     /// The parameters and prebuilt constants.
     pub(super) mentioned_constants: BTreeSet<String>,
+    /// Whether each line starts with its [`Printer::machine_instruction`].
+    pub(super) shows_registers: bool,
 }
 
 /// A region after its analysis.
@@ -67,6 +69,7 @@ impl<'p> Printer<'p> {
             index: TypeIndex::new(program),
             mentioned_types: BTreeSet::new(),
             mentioned_constants: BTreeSet::new(),
+            shows_registers: false,
         };
         let names = Vec::from_iter(names.iter().map(String::as_str));
         let names = ranked(&names, |index| printer.function(&functions[index]).full);
@@ -191,6 +194,27 @@ impl<'p> Printer<'p> {
         }
         let result = line.writes.map(|value| code.values[value].as_str());
         layout(line.instruction.mnemonic(), result, &operands)
+    }
+
+    /// The position of an instruction, and the instruction with its registers and offsets.
+    pub(super) fn machine_instruction(&mut self, code: &Code, index: usize) -> String {
+        let line = &code.flow.lines[index];
+        let mut operands = Vec::new();
+        for operand in line.instruction.operands() {
+            operands.push(match operand.value {
+                OperandValue::Offset(offset) => offset.0.to_string(),
+                OperandValue::Short(number) => number.0.to_string(),
+                OperandValue::Immediate(number) => number.0.to_string(),
+                OperandValue::Narrow(number) => number.0.to_string(),
+                OperandValue::Words(size) => size.0.to_string(),
+                OperandValue::State(offset) => format!("@{}", offset.0),
+                OperandValue::Fixed(offset) => format!("@{}", offset.0),
+                OperandValue::Target(target) => target.0.to_string(),
+                value => self.operand(code, index, operand.name, value),
+            });
+        }
+        let mnemonic = line.instruction.mnemonic();
+        format!("{:>7}  {mnemonic} {}", line.position, operands.join(", "))
     }
 
     /// Whether the elements that a line accesses are as wide as it says. They always are in verified code.

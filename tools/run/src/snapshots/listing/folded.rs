@@ -40,7 +40,12 @@ impl Printer<'_> {
                 lines.push(format!("{SOURCE_MARK}{source}"));
                 shown = statement;
             }
-            lines.push(format!("{INSTRUCTION_INDENT}{text}"));
+            if self.shows_registers {
+                let machine = self.machine_instruction(code, index);
+                lines.push(format!("{machine:<44} ; {text}"));
+            } else {
+                lines.push(format!("{INSTRUCTION_INDENT}{text}"));
+            }
             index = end;
         }
         lines

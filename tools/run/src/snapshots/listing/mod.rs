@@ -27,7 +27,7 @@ use std::collections::BTreeMap;
 use std::fmt::Write;
 use std::path::Path;
 
-pub use text::text;
+pub use text::{disassembly, text};
 
 /// How a listing shows the functions of the library.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]

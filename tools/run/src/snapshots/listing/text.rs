@@ -8,11 +8,21 @@ use pasc_vm::program::{Handler, HandlerKind};
 use std::collections::BTreeSet;
 
 /// The text below the header of a listing file.
-pub fn text(original: &Program, form: Library) -> String {
+pub fn text(program: &Program, form: Library) -> String {
+    render(program, form, false)
+}
+
+/// The listing with all code, in which each instruction also appears as the VM runs it.
+pub fn disassembly(program: &Program) -> String {
+    render(program, Library::Code, true)
+}
+
+fn render(original: &Program, form: Library, shows_registers: bool) -> String {
     let mut program = original.clone();
     program.types = distinct::types(original);
     let program = &program;
     let mut printer = Printer::new(program);
+    printer.shows_registers = shows_registers;
     let mut handlers = Vec::from_iter(
         program
             .handlers

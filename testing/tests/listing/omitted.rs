@@ -1,20 +1,18 @@
 //! What the compiler leaves out of a program's code.
 
 use pasc_lang::SourceFile;
-use pasc_vm::disassemble::disassemble;
+use pasc_run::snapshots::listing::{self, Library};
+use pasc_vm::Program;
 
-use crate::support::program;
+fn program(source: &SourceFile) -> Program {
+    pasc_lang::compile(source).unwrap().program
+}
 
-/// The instructions of a program whose handlers have these bodies; the lines of the source and the
-/// signatures of blocks are left out.
+/// The listing of a program from its handler for `Go` on, without the lines of the source.
 fn code(text: &str) -> String {
-    let listing = disassemble(&program(&SourceFile::new("code.pasc", text)));
-    let (_, code) = listing.split_once("\ninitial state").unwrap();
-    let (_, code) = code.split_once("\n\n").unwrap();
-    let is_code = |line: &&str| !line.contains(" | ") && !line.is_empty();
-    let lines = code.lines().filter(is_code);
-    let lines = lines.map(|line| line.split(" ;").next().unwrap().trim_end());
-    lines.collect::<Vec<&str>>().join("\n")
+    let listing = listing::text(&program(&SourceFile::new("code.pasc", text)), Library::Code);
+    let lines = listing.lines().skip_while(|line| *line != "on Go");
+    Vec::from_iter(lines.filter(|line| !line.contains(" | "))).join("\n")
 }
 
 #[test]
