@@ -41,7 +41,6 @@ impl Found {
             return Ok(found);
         }
         let mut folders = vec![path.to_owned()];
-        folders.extend(linked_folders(path));
         let mut seen = BTreeSet::new();
         while let Some(folder) = folders.pop() {
             seen.insert(canonical(&folder));
@@ -114,21 +113,4 @@ impl Found {
         }
         Ok(())
     }
-}
-
-/// A folder of symbolic links can mirror another folder, as `examples/paxos` mirrors `servers/paxos`. If a program here links to another
-/// folder, this returns the links to that folder's subfolders.
-fn linked_folders(folder: &Path) -> Vec<PathBuf> {
-    let entries = folder.read_dir().into_iter().flatten().flatten();
-    let links = entries.map(|it| it.path()).filter(|it| it.is_symlink());
-    let (mut folders, files): (Vec<_>, Vec<_>) = links.partition(|it| it.is_dir());
-    let home = |link: &PathBuf| Some(link.canonicalize().ok()?.parent()?.to_owned());
-    let programs = files
-        .iter()
-        .filter(|it| it.extension().is_some_and(|it| it == "pasc"));
-    let mut mirrored = Vec::from_iter(programs.filter_map(home));
-    // A link within this folder would only repeat what the walk finds anyway.
-    mirrored.retain(|it| folder.canonicalize().is_ok_and(|own| !it.starts_with(own)));
-    folders.retain(|it| home(it).is_some_and(|home| mirrored.contains(&home)));
-    folders
 }

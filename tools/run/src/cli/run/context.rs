@@ -190,7 +190,7 @@ fn unoptimised_builds(
     }
 }
 
-/// Outputs that were saved with an earlier release must keep passing. The trace has to be read twice for that.
+/// Loose files that were saved before 0.1.1 must keep passing. The trace has to be read twice for that.
 fn may_expect_released_layout(request: &Request, subjects: &[Subject], effort: Effort) -> bool {
     let args = &request.args;
     let measures =

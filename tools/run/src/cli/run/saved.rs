@@ -50,7 +50,7 @@ impl SavedTrace<'_> {
     }
 
     /// For `assert_trace!`: runs in both modes, and compares with the unoptimised build. Without `--accept`, it ignores the options of a
-    /// loose file, as earlier releases did.
+    /// loose file, as `pasc run` does.
     pub fn check_thoroughly(&self, review: &Review) -> Result<Code, Failed> {
         let is_loose = recorded::header(self.expected).is_ok_and(|header| !header.is_exact());
         let options = if is_loose && !review.may_accept() {
