@@ -115,18 +115,11 @@ impl Value {
     /// The value as it is written in source, for example `Vote { ballot: 7, value: b"x" }`.
     pub fn display(&self, types: &TypeTable, ty: TypeId) -> String {
         let mut out = String::new();
-        self.write(types, ty, &mut out, Decimals::AsNumbers);
+        self.write(types, ty, &mut out);
         out
     }
 
-    /// Like [`Value::display`], but with the fields of each `Decimal`, as the listings of earlier releases have them.
-    pub(crate) fn display_fields(&self, types: &TypeTable, ty: TypeId) -> String {
-        let mut out = String::new();
-        self.write(types, ty, &mut out, Decimals::AsRecords);
-        out
-    }
-
-    fn write(&self, types: &TypeTable, ty: TypeId, out: &mut String, decimals: Decimals) {
+    fn write(&self, types: &TypeTable, ty: TypeId, out: &mut String) {
         // Writing to a String cannot fail.
         let _ = match self {
             Value::Int(value) => write!(out, "{value}"),
@@ -146,7 +139,7 @@ impl Value {
                 out.push_str(ends[0]);
                 for (index, item) in items.iter().enumerate() {
                     out.push_str(if index == 0 { "" } else { ", " });
-                    item.write(types, element, out, decimals);
+                    item.write(types, element, out);
                 }
                 out.push_str(ends[1]);
                 Ok(())
@@ -161,16 +154,15 @@ impl Value {
                 out.push('{');
                 for (index, (key, value)) in entries.iter().enumerate() {
                     out.push_str(if index == 0 { "" } else { ", " });
-                    key.write(types, inner.0, out, decimals);
+                    key.write(types, inner.0, out);
                     out.push_str(": ");
-                    value.write(types, inner.1, out, decimals);
+                    value.write(types, inner.1, out);
                 }
                 out.push('}');
                 Ok(())
             }
             Value::Record(_)
-                if decimals == Decimals::AsNumbers
-                    && types.get(ty).is_some_and(|ty| is_decimal(types, ty))
+                if types.get(ty).is_some_and(|ty| is_decimal(types, ty))
                     && let Some(number) = Decimal::from_value(self) =>
             {
                 write!(out, "{number}")
@@ -181,14 +173,14 @@ impl Value {
                     out.push_str(if index == 0 { " { " } else { ", " });
                     out.push_str(&field.name);
                     out.push_str(": ");
-                    value.write(types, field.ty, out, decimals);
+                    value.write(types, field.ty, out);
                 }
                 out.push_str(if values.is_empty() { " {}" } else { " }" });
                 Ok(())
             }
             Value::Tuple(values) => {
                 let elements = types.fields(ty).iter().map(|field| field.ty);
-                write_list(types, elements, values, out, decimals);
+                write_list(types, elements, values, out);
                 Ok(())
             }
             Value::Option(None) => {
@@ -201,7 +193,7 @@ impl Value {
                     _ => ty,
                 };
                 out.push_str("some(");
-                value.write(types, content, out, decimals);
+                value.write(types, content, out);
                 out.push(')');
                 Ok(())
             }
@@ -210,19 +202,13 @@ impl Value {
                 if let Some(variant) = types.variants(ty).get(*index as usize) {
                     out.push_str(&variant.name);
                     if !values.is_empty() {
-                        write_list(types, variant.fields.iter().copied(), values, out, decimals);
+                        write_list(types, variant.fields.iter().copied(), values, out);
                     }
                 }
                 Ok(())
             }
         };
     }
-}
-
-#[derive(Clone, Copy, PartialEq, Eq)]
-enum Decimals {
-    AsNumbers,
-    AsRecords,
 }
 
 fn empty_values(types: &TypeTable, of: &[TypeId]) -> Vec<Value> {
@@ -239,12 +225,11 @@ fn write_list(
     types: &TypeTable,
     of: impl Iterator<Item = TypeId>,
     values: &[Value],
-    out: &mut String,
-    decimals: Decimals,
+    out: &mut String: Decimals,
 ) {
     for (index, (ty, value)) in of.zip(values).enumerate() {
         out.push_str(if index == 0 { "(" } else { ", " });
-        value.write(types, ty, out, decimals);
+        value.write(types, ty, out);
     }
     out.push(')');
 }
