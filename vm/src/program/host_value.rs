@@ -225,7 +225,7 @@ fn write_list(
     types: &TypeTable,
     of: impl Iterator<Item = TypeId>,
     values: &[Value],
-    out: &mut String: Decimals,
+    out: &mut String,
 ) {
     for (index, (ty, value)) in of.zip(values).enumerate() {
         out.push_str(if index == 0 { "(" } else { ", " });
