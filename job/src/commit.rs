@@ -7,8 +7,9 @@
 use crate::file::patterns::resolved;
 use pasc_console::exit::Failed;
 use pasc_console::sum::Sum;
-use pasc_host::cores::on_second_core;
-use pasc_host::guard::{Damaged, twice};
+use pasc_host::guard::Damaged;
+use pasc_host::sides::on_second_core;
+use pasc_host::sides::twice;
 use std::ffi::OsString;
 use std::fs::{self, File, Metadata, TryLockError};
 use std::io::{self, Write};
@@ -103,9 +104,9 @@ impl Draft {
     }
 
     /// Syncs the draft, and lets the second side read it by its own name for it.
-    pub(crate) fn read_back<T>(
+    pub(crate) fn read_back<T: Send>(
         &self,
-        read: impl FnOnce(&mut File) -> io::Result<T>,
+        read: impl FnOnce(&mut File) -> io::Result<T> + Send,
     ) -> Result<T, Failed> {
         let synced = self.file.sync_all();
         let read = || read(&mut File::open(&self.names[1].draft)?);

@@ -12,7 +12,7 @@ use pasc_traces::doubt::Doubt;
 use pasc_traces::{Problem, Record, Unusable, intake};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Failure, Handled};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// The most bytes of records that a tool keeps in memory, and what each takes besides its frame.
 const MAX_KEPT_BYTES: usize = 1 << 28;
@@ -57,7 +57,7 @@ impl<'a> Replay<'a> {
 
     /// Reads the files of the plan.
     pub fn open(plan: &'a Plan) -> Result<Replay<'a>, Halt> {
-        let feed = Feed::open(&plan.reading, plan.processes(), Rc::new(intake::open));
+        let feed = Feed::open(&plan.reading, plan.processes(), Arc::new(intake::open));
         let feed = feed.map_err(|why| Halt::Trace(Problem::Broken(why)))?;
         Ok(Replay::new(plan, feed))
     }

@@ -4,7 +4,7 @@
 //! such as `builtin:paxos`.
 
 use super::cache::Entry;
-use pasc_host::guard::both;
+use pasc_host::sides::both;
 use pasc_lang::SourceFile;
 use pasc_run::load::builtin::{Builtins, PREFIX};
 use pasc_traces::near::did_you_mean;

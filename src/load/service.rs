@@ -4,7 +4,7 @@ use super::builtin;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_core::service::module;
-use pasc_host::guard::both;
+use pasc_host::sides::both;
 use pasc_lang::SourceFile;
 use pasc_run::load::{self, Build, Loaded};
 use pasc_vm::Program;

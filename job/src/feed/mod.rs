@@ -23,7 +23,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::io::Cursor;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// What a run reads.
 #[derive(Clone, Default)]
@@ -35,7 +35,7 @@ pub struct Reading {
     /// What is doubtful about the choice of files.
     pub doubts: Vec<Doubt>,
     /// The bytes of the pipes that have been read ahead.
-    pub pipes: BTreeMap<PathBuf, Rc<[u8]>>,
+    pub pipes: BTreeMap<PathBuf, Arc<[u8]>>,
     /// Whether even a single file is hashed.
     pub takes_digests: bool,
 }
@@ -63,7 +63,7 @@ impl Reading {
     /// Leaves all but the pipes that have been read ahead to another opener.
     pub(crate) fn opener(&self, open: Opener) -> Opener {
         let pipes = self.pipes.clone();
-        Rc::new(move |path| match pipes.get(path) {
+        Arc::new(move |path| match pipes.get(path) {
             Some(bytes) => Ok(Box::new(Cursor::new(bytes.clone()))),
             None => open(path),
         })
@@ -167,7 +167,7 @@ impl<'a> Feed<'a> {
 
     /// Gives these records to the first process, as if they were the lines of the first file.
     pub fn of_records(reading: &'a Reading, records: &[Record]) -> Result<Feed<'a>, Unusable> {
-        let mut feed = Feed::empty(reading, Vec::new(), Rc::new(pasc_traces::intake::open));
+        let mut feed = Feed::empty(reading, Vec::new(), Arc::new(pasc_traces::intake::open));
         let mut rows = Rows::default();
         for (line, record) in (1..).zip(records) {
             let position = Position {

@@ -1,13 +1,13 @@
 //! Opens files so that each of two sides gets its own bytes from the kernel, on its own core.
 
 use pasc_console::interrupt;
-use pasc_host::cores::on_second_core;
+use pasc_host::sides::on_second_core;
 use pasc_traces::intake::{self, Opener, SystemFile};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// An opener for two sides that take turns. `-` is stdin.
 pub fn way_in() -> Opener {
-    for_both_sides(Rc::new(|path| {
+    for_both_sides(Arc::new(|path| {
         if path.as_os_str() == "-" {
             return Ok(Box::new(SystemFile::new(interrupt::stdin()?)?));
         }

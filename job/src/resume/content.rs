@@ -3,7 +3,7 @@
 use crate::feed::{Reading, Source, way_in};
 use crate::state::format::CountedFile;
 use pasc_console::exit::Failed;
-use pasc_host::guard::twice;
+use pasc_host::sides::twice;
 use pasc_traces::bounded::Bounded;
 use pasc_traces::intake::Opener;
 use pasc_traces::{Files, Parser, Step, Whose, json, shown, unpack};

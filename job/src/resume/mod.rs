@@ -12,7 +12,7 @@ use crate::state::format::{self, Header};
 use crate::state::{self, Carried, DAMAGED, Places, refusal, replaced, still_changing, way_back};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
-use pasc_host::guard::twice;
+use pasc_host::sides::twice;
 use pasc_traces::literal::literal;
 use pasc_vm::record::stream::Image;
 use std::collections::BTreeMap;

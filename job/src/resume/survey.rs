@@ -21,7 +21,7 @@ use pasc_traces::shown;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::SystemTime;
 
 /// The name of every pipe.
@@ -73,7 +73,7 @@ struct Scope<'a> {
 impl Survey {
     pub(super) fn of(job: &Job, plan: &Plan, header: &Header) -> Result<Survey, Failed> {
         let reading = &plan.reading;
-        let open = reading.opener(Rc::new(intake::open));
+        let open = reading.opener(Arc::new(intake::open));
         let mut counted = Known::default();
         for file in &header.files {
             counted.add(&reading.folder, file);

@@ -39,13 +39,14 @@ use pasc_console::interrupt;
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
 use pasc_host::config::ModeName;
-use pasc_host::guard::{Damaged, twice};
+use pasc_host::guard::Damaged;
+use pasc_host::sides::twice;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{Parser, Problem};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Failure, Handled};
 use side::Side;
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Instant;
 
 pub struct World<'a> {
@@ -64,16 +65,16 @@ pub struct World<'a> {
     was_full: bool,
     code: Code,
     progress: Progress,
-    share: Rc<prompt::Share>,
+    share: Arc<prompt::Share>,
     since: Instant,
 }
 
 /// Lets each side take a step, and returns the result on which they agree.
 #[inline]
-fn agreed<'a, T: PartialEq>(
+fn agreed<'a, T: PartialEq + Send>(
     sides: &mut [Side<'a>],
     name: &'static str,
-    mut step: impl FnMut(&mut Side<'a>) -> Result<T, Failed>,
+    mut step: impl FnMut(&mut Side<'a>) -> Result<T, Failed> + Send,
 ) -> Result<T, Failed> {
     let mut step = |side: &mut Side<'a>| {
         step(side).map_err(|failed| {
@@ -314,27 +315,29 @@ impl<'a> World<'a> {
     /// Moves what the sides have printed to stdout's buffers.
     #[inline]
     fn pass_on(&mut self) -> Result<(), Failed> {
-        let mut out = self.out.borrow_mut();
+        let out = &self.out;
         match &mut self.sides[..] {
             [first, second]
                 if first.stdout.printed.is_empty() && second.stdout.printed.is_empty() =>
             {
                 Ok(())
             }
-            [first, second] => {
-                out.take_both([&mut first.stdout.printed, &mut second.stdout.printed])
-            }
-            sides => out.write(sides[0].stdout.printed.drain(..).as_slice()),
+            [first, second] => out
+                .lock()
+                .take_both([&mut first.stdout.printed, &mut second.stdout.printed]),
+            sides => out
+                .lock()
+                .write(sides[0].stdout.printed.drain(..).as_slice()),
         }
     }
 
     pub fn flush(&self) -> Result<(), Failed> {
-        self.out.borrow_mut().flush()
+        self.out.lock().flush()
     }
 
     /// Whether nobody reads the outputs any more.
     pub fn is_closed(&self) -> bool {
-        !self.role.is_test && self.out.borrow().is_closed()
+        !self.role.is_test && self.out.lock().is_closed()
     }
 
     /// Prints a line for people, after the outputs that came before it.

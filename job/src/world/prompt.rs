@@ -3,18 +3,18 @@
 use pasc_console::interrupt;
 use pasc_console::output::Standard;
 use pasc_traces::intake::{Source, SystemFile};
-use std::cell::{Cell, RefCell};
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// Stdout, which the files flush too.
-pub(super) type Shared = Rc<RefCell<Standard>>;
+pub(super) type Shared = pasc_traces::shared::Shared<Standard>;
 
 /// How much of a run's files has been read. It is only for the progress line.
 pub(super) struct Share {
-    read_bytes: Cell<u64>,
+    read_bytes: AtomicU64,
     /// `None` if an input is no regular file.
     all_bytes: Option<u64>,
 }
@@ -28,7 +28,7 @@ impl Share {
                 .map(|file| file.len())
         };
         Share {
-            read_bytes: Cell::new(0),
+            read_bytes: AtomicU64::new(0),
             all_bytes: files.map(size).sum(),
         }
     }
@@ -36,7 +36,7 @@ impl Share {
     pub(super) fn percent(&self) -> Option<u64> {
         let percent = self
             .read_bytes
-            .get()
+            .load(Relaxed)
             .saturating_mul(100)
             .checked_div(self.all_bytes?)?;
         Some(percent.min(100))
@@ -46,13 +46,13 @@ impl Share {
 struct Prompt {
     file: SystemFile,
     out: Shared,
-    share: Rc<Share>,
+    share: Arc<Share>,
     /// Whether a peek has already waited for the next read.
     is_ready: bool,
 }
 
 /// Opens a file, or stdin for `-`.
-pub(super) fn open(path: &Path, out: &Shared, share: &Rc<Share>) -> io::Result<Box<dyn Source>> {
+pub(super) fn open(path: &Path, out: &Shared, share: &Arc<Share>) -> io::Result<Box<dyn Source>> {
     // Opening a named pipe blocks too.
     flush(out)?;
     let file = if path.as_os_str() == "-" {
@@ -71,7 +71,7 @@ pub(super) fn open(path: &Path, out: &Shared, share: &Rc<Share>) -> io::Result<B
 
 /// The error only stops the parser. The run then flushes again, and reports the real cause.
 fn flush(out: &Shared) -> io::Result<()> {
-    let mut out = out.borrow_mut();
+    let mut out = out.lock();
     if out.flush().is_err() || out.is_closed() {
         return Err(io::Error::other("the outputs cannot be written"));
     }
@@ -112,9 +112,7 @@ impl Read for Prompt {
             self.wait()?;
         }
         let count = self.file.read(buffer)?;
-        self.share
-            .read_bytes
-            .update(|bytes| bytes.saturating_add(count as u64));
+        self.share.read_bytes.fetch_add(count as u64, Relaxed);
         Ok(count)
     }
 }

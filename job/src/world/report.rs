@@ -129,7 +129,7 @@ impl<'a> World<'a> {
     }
 
     fn flush_if_code_is_intact(&mut self) -> Result<(), Failed> {
-        code_check::check().inspect_err(|_| self.out.borrow_mut().discard())?;
+        code_check::check().inspect_err(|_| self.out.lock().discard())?;
         let checked = Instant::now();
         self.flush()?;
         if checked.elapsed() > SLOW_FLUSH {

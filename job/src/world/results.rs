@@ -8,7 +8,8 @@ use crate::plan::{Delivery, Plan};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::whole_file;
 use pasc_console::report::say;
-use pasc_host::guard::{Damaged, twice};
+use pasc_host::guard::Damaged;
+use pasc_host::sides::twice;
 
 const BUFFER_BYTES: usize = 1 << 16;
 
@@ -96,7 +97,7 @@ impl World<'_> {
     }
 
     fn commit(&mut self) -> Result<(), Failed> {
-        if self.out.borrow().is_closed() {
+        if self.out.lock().is_closed() {
             return Err(Failed::io("stdout was closed before the run had ended"));
         }
         for machine in &mut self.machines {

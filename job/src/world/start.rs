@@ -14,14 +14,15 @@ use pasc_console::pause;
 use pasc_console::progress::Progress;
 use pasc_console::report::say;
 use pasc_host::config::ModeName;
-use pasc_host::guard::{Damaged, twice};
+use pasc_host::guard::Damaged;
+use pasc_host::sides::twice;
 use pasc_traces::intake::Opener;
 use pasc_vm::extension::observer;
 use pasc_vm::process::Failure;
 use pasc_vm::record::stream::Image;
 use pasc_vm::recovery::{RecoverError, RecoveryError};
 use pasc_vm::upgrade::WAYS_BACK;
-use std::rc::Rc;
+use std::sync::Arc;
 use std::time::Instant;
 
 /// Runs a plan on each side, and reports everything that goes wrong on the way. The first process can continue from a saved state.
@@ -34,9 +35,9 @@ pub fn run<'a>(
 ) -> Result<Code, Failed> {
     let [plan, _] = plans;
     let drafts = results::drafts(plans)?;
-    let out = prompt::Shared::new(Standard::unlocked().into());
+    let out = prompt::Shared::new(Standard::unlocked());
     let respell = |failed: Failed| Failed::new(failed.code, plan.policy.respell(failed.text));
-    let share = Rc::new(prompt::Share::of(plan.reading.files()));
+    let share = Arc::new(prompt::Share::of(plan.reading.files()));
     let sides = open_sides(plans, &out, &share).map_err(respell)?;
     let machines = start_machines(plan, start.image);
     // The lanes have verified their copies of the first plan's programs and options.
@@ -75,10 +76,10 @@ pub fn run<'a>(
 fn open_sides<'a>(
     plans: &'a [Plan; 2],
     out: &prompt::Shared,
-    share: &Rc<prompt::Share>,
+    share: &Arc<prompt::Share>,
 ) -> Result<Vec<Side<'a>>, Failed> {
     let (out, share) = (out.clone(), share.clone());
-    let open: Opener = Rc::new(move |path| prompt::open(path, &out, &share));
+    let open: Opener = Arc::new(move |path| prompt::open(path, &out, &share));
     if plans[0].mode == ModeName::Plain {
         return Ok(vec![Side::open(&plans[0], open)?]);
     }

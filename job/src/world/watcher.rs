@@ -1,9 +1,11 @@
 //! The one way for a tool to follow a run, or to interfere with it.
 
+use super::side::Side;
 use super::{World, agreed};
 use crate::machine::{Machines, Process};
 use crate::schedule::Schedule;
 use pasc_console::exit::{Code, Failed};
+use pasc_host::sides::on_second_core;
 use pasc_traces::Record;
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::process::{Failure, Handled};
@@ -84,13 +86,24 @@ impl<'a> World<'a> {
     }
 
     /// Computes something on each side, and returns the result on which they agree.
-    pub fn agree_on<T: PartialEq>(
+    pub fn agree_on<T: PartialEq + Send>(
         &mut self,
         name: &'static str,
-        mut compute: impl FnMut(&Schedule<'a>, &mut Machines<'a>) -> Result<T, Failed>,
+        mut compute: impl FnMut(&Schedule<'a>, &mut Machines<'a>) -> Result<T, Failed> + Send,
     ) -> Result<T, Failed> {
         agreed(&mut self.sides, name, |side| {
             compute(&side.schedule, &mut self.machines)
+        })
+    }
+
+    /// Computes something on the second side, or on the only one.
+    pub fn on_last_side<T: Send>(&mut self, compute: impl FnOnce(&Schedule<'a>) -> T + Send) -> T {
+        let last = self.sides.len() - 1;
+        let side = &mut self.sides[last];
+        on_second_core(move || {
+            // Only a unique borrow of a side can go to another thread.
+            let side: &mut Side = side;
+            compute(&side.schedule)
         })
     }
 
@@ -102,7 +115,7 @@ impl<'a> World<'a> {
     }
 
     pub fn print(&self, text: &str) -> Result<(), Failed> {
-        self.out.borrow_mut().write(text.as_bytes())
+        self.out.lock().write(text.as_bytes())
     }
 
     /// No later input can matter.

@@ -4,13 +4,14 @@
 //! blocked call, where nothing could check them.
 
 use std::hint::black_box;
-use std::io::{self, ErrorKind, StdoutLock, Write};
+use std::io::{self, ErrorKind, Stdout, Write};
 use system::Device;
 
 pub(crate) const BUFFER_BYTES: usize = 1 << 16;
 
 pub(crate) struct Outlet {
-    lock: Option<StdoutLock<'static>>,
+    /// If it is there, a flush takes its lock and empties its buffer first.
+    stdout: Option<Stdout>,
     buffers: [Buffer; 2],
 }
 
@@ -58,9 +59,9 @@ impl Buffer {
 }
 
 impl Outlet {
-    pub(crate) fn new(lock: Option<StdoutLock<'static>>) -> Outlet {
+    pub(crate) fn new(stdout: Option<Stdout>) -> Outlet {
         Outlet {
-            lock,
+            stdout,
             buffers: Default::default(),
         }
     }
@@ -75,7 +76,8 @@ impl Outlet {
 
     /// Fails with [`ErrorKind::InvalidData`] if memory is damaged, and then never writes again.
     pub(crate) fn flush(&mut self) -> io::Result<()> {
-        self.lock.iter_mut().try_for_each(Write::flush)?;
+        let mut lock = self.stdout.as_ref().map(Stdout::lock);
+        lock.iter_mut().try_for_each(Write::flush)?;
         self.compare(Buffer::waiting)?;
         let mut device = None;
         for side in 0..2 {

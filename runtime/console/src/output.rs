@@ -9,8 +9,8 @@ use crate::outlet::{BUFFER_BYTES, Outlet};
 use crate::streams::stdout_is_closed;
 use crate::sum::Sum;
 use crate::unfinished::Unfinished;
-use pasc_host::cores::on_second_core;
 use pasc_host::guard::Damaged;
+use pasc_host::sides::on_second_core;
 use pasc_traces::{Output, inputs};
 use std::fs::{File, Metadata};
 use std::io::{self, ErrorKind, Seek, Write};
@@ -26,11 +26,11 @@ pub struct Standard {
 }
 
 impl Standard {
-    /// Locks stdout.
+    /// Locks stdout while it flushes.
     #[allow(clippy::new_without_default, reason = "it takes a lock")]
     pub fn new() -> Standard {
         Standard {
-            out: Outlet::new(Some(io::stdout().lock())),
+            out: Outlet::new(Some(io::stdout())),
             closed: [false; 2],
         }
     }

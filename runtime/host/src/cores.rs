@@ -19,8 +19,6 @@ const STACK_BYTES: usize = 64 << 20;
 pub const THREAD_NAME: &str = "lane-b";
 
 static CORES: OnceLock<[usize; 2]> = OnceLock::new();
-/// Whether the second side of a run shares the core of lane B. In a node, only the lane runs there.
-static ARE_SIDES_APART: AtomicBool = AtomicBool::new(false);
 
 /// Why the lanes cannot have two cores.
 pub enum NoSecondCore {
@@ -58,48 +56,6 @@ pub fn use_two_cores() -> Result<[usize; 2], NoSecondCore> {
     let worker = worker.thread().clone();
     set_second_core(Some(Box::leak(Box::new(Partner { job, worker }))));
     Ok(*CORES.get_or_init(|| cores))
-}
-
-/// Like [`use_two_cores`], and from now on [`on_second_core`] uses the core of lane B too.
-pub fn use_two_cores_for_sides() -> Result<(), NoSecondCore> {
-    use_two_cores()?;
-    ARE_SIDES_APART.store(true, Ordering::Relaxed);
-    Ok(())
-}
-
-/// Does work of a run's second side: on the core of lane B after [`use_two_cores_for_sides`], and otherwise right here.
-///
-/// The sides take turns, as they do on one core, so they can share the machines and the files without locks. The work must not rely
-/// on the identity of its thread: it may neither keep a reference to a thread-local variable nor release a lock that the caller took.
-#[inline(always)]
-pub fn on_second_core<T>(work: impl FnOnce() -> T) -> T {
-    if ARE_SIDES_APART.load(Ordering::Relaxed) {
-        return hand_over(work);
-    }
-    work()
-}
-
-#[cold]
-#[inline(never)]
-fn hand_over<T>(work: impl FnOnce() -> T) -> T {
-    let work = Lent(work);
-    let ((), Lent(result)) = on_each(|| (), || work.run());
-    result
-}
-
-/// A value that another thread uses while its own thread only waits.
-struct Lent<T>(T);
-
-// SAFETY: only `hand_over` makes these. Its thread does nothing until the work has ended, and `Partner::join` orders the memory
-// accesses of both threads. So an `Rc` or a `RefCell` is never used by two threads at once. `on_second_core` rules out the other
-// reason for a type not to be `Send`, which is that it relies on the identity of its thread.
-#[allow(unsafe_code, reason = "no safe type lends a value that is not `Send`")]
-unsafe impl<T> Send for Lent<T> {}
-
-impl<T, F: FnOnce() -> T> Lent<F> {
-    fn run(self) -> Lent<T> {
-        Lent(self.0())
-    }
 }
 
 /// Lets this thread run on any processor again. Threads and restarts inherit the core of their parent otherwise. A signal

@@ -2,7 +2,6 @@
 //!
 //! Both lanes believe what the host tells them, so the machine cannot notice a flipped bit in a clock or a counter.
 
-use crate::cores::on_second_core;
 use std::hash::{Hash, Hasher};
 use std::hint::black_box;
 
@@ -81,13 +80,23 @@ impl<T: Hash> Guarded<T> {
 
 /// Computes something for side 0 and for side 1, and returns both results if they are equal. `name` appears in the error if they are not.
 ///
-/// An error counts only if both sides have one, because a flipped bit can also make up an error.
+/// An error counts only if both sides have one, because a flipped bit can also make up an error. Both sides compute on this
+/// thread, so a run uses [`sides::twice`](crate::sides::twice) instead.
 #[inline]
 pub fn twice<T: PartialEq, E: From<Damaged>>(
     name: &'static str,
     compute: impl FnMut(usize) -> Result<T, E>,
 ) -> Result<[T; 2], E> {
-    let results = match both(compute) {
+    agree(name, both(compute))
+}
+
+/// The second half of [`twice`].
+#[inline]
+pub(crate) fn agree<T: PartialEq, E: From<Damaged>>(
+    name: &'static str,
+    results: [Result<T, E>; 2],
+) -> Result<[T; 2], E> {
+    let results = match results {
         [Ok(first), Ok(second)] => [first, second],
         [Err(error), Err(_)] => return Err(error),
         _ => return Err(Damaged(name).into()),
@@ -102,13 +111,11 @@ pub fn twice<T: PartialEq, E: From<Damaged>>(
 }
 
 /// The first half of [`twice`], for results that are compared later or only in part. The optimiser cannot merge the two computations.
-///
-/// In a run with `--two-cores`, side 1 computes [on the second core](on_second_core).
 #[inline]
 pub fn both<T>(mut compute: impl FnMut(usize) -> T) -> [T; 2] {
     [
         black_box(&mut compute)(black_box(0)),
-        on_second_core(|| black_box(&mut compute)(black_box(1))),
+        black_box(&mut compute)(black_box(1)),
     ]
 }
 

@@ -21,7 +21,7 @@
 //! | `version.rs`, `revision.rs` | the saved state of a service is loaded with the program that it holds |
 //! | `guard.rs` | damage to the host's own variables is noticed |
 //! | `code/` | so is damage to its machine code and constants |
-//! | `cores.rs` | a core that always miscalculates cannot fool both lanes, or both sides of a run |
+//! | `cores.rs`, `sides.rs` | a core that always miscalculates cannot fool both lanes, or both sides of a run |
 //!
 //! No sockets, no files, no clock: a host brings them, except for `code/` and `cores.rs`, which ask Linux. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
 
@@ -56,6 +56,7 @@ pub mod revision;
 pub mod salvage;
 pub mod seeking;
 mod segment;
+pub mod sides;
 mod span;
 pub mod store;
 pub mod timers;

@@ -31,6 +31,7 @@ pub mod random;
 mod reader;
 mod record;
 mod records;
+pub mod shared;
 pub mod spelling;
 mod stream;
 mod summed;

@@ -35,14 +35,14 @@ const UNSUPPORTED: [(&[u8], &str); 7] = [
 ];
 
 /// The bytes that the digest of a file covers.
-pub fn unpack(source: Box<dyn Read>) -> io::Result<BufReader<Box<dyn Read>>> {
+pub fn unpack(source: Box<dyn Read + Send>) -> io::Result<BufReader<Box<dyn Read + Send>>> {
     Ok(Stream::unpacked(source)?.input)
 }
 
 /// The unpacked bytes of one file.
 pub struct Stream {
     /// All of them, from the first on.
-    pub input: BufReader<Box<dyn Read>>,
+    pub input: BufReader<Box<dyn Read + Send>>,
     pub(crate) is_unpacked: bool,
     /// Enough of the first bytes to recognise a binary trace.
     pub(crate) first: Vec<u8>,
@@ -50,13 +50,16 @@ pub struct Stream {
 
 impl Stream {
     /// Reads just enough to recognise the kind of file.
-    pub fn new(source: Box<dyn Read>, encoding: Option<&'static Encoding>) -> io::Result<Stream> {
+    pub fn new(
+        source: Box<dyn Read + Send>,
+        encoding: Option<&'static Encoding>,
+    ) -> io::Result<Stream> {
         Stream::unpacked(source)?.converted(encoding)
     }
 
     /// Like [`Stream::new`], and keeps a tally of the bytes.
     pub(crate) fn tallied(
-        source: Box<dyn Read>,
+        source: Box<dyn Read + Send>,
         encoding: Option<&'static Encoding>,
         tally: SharedTally,
     ) -> io::Result<Stream> {
@@ -67,7 +70,7 @@ impl Stream {
         stream.converted(encoding)
     }
 
-    fn unpacked(source: Box<dyn Read>) -> io::Result<Stream> {
+    fn unpacked(source: Box<dyn Read + Send>) -> io::Result<Stream> {
         let mut stream = Stream::plain(source, false)?;
         if stream.first == GZIP {
             // With a small buffer, the decoder could wait for input while it still holds output.
@@ -97,7 +100,7 @@ impl Stream {
     }
 
     /// Reads no more than it takes to tell the kind of file, because a pipe may pause after any byte.
-    fn plain(mut source: Box<dyn Read>, is_unpacked: bool) -> io::Result<Stream> {
+    fn plain(mut source: Box<dyn Read + Send>, is_unpacked: bool) -> io::Result<Stream> {
         let mut first = Vec::new();
         let magics = UNSUPPORTED
             .iter()

@@ -1,10 +1,9 @@
 //! Counts, hashes and verifies the bytes of a file as they pass, after unpacking and before any change of encoding.
 
 use crate::checksums::Follower;
+use crate::shared::Shared;
 use sha2::{Digest, Sha256};
-use std::cell::RefCell;
 use std::io::{self, Read};
-use std::rc::Rc;
 
 #[derive(Default)]
 pub(crate) struct Tally {
@@ -14,14 +13,14 @@ pub(crate) struct Tally {
     pub(crate) checks: Follower,
 }
 
-pub(crate) type SharedTally = Rc<RefCell<Tally>>;
+pub(crate) type SharedTally = Shared<Tally>;
 
 impl Tally {
     pub(crate) fn shared(takes_digest: bool) -> SharedTally {
-        Rc::new(RefCell::new(Tally {
+        Shared::new(Tally {
             hasher: takes_digest.then(Sha256::new),
             ..Tally::default()
-        }))
+        })
     }
 
     pub(crate) fn digest(&self) -> Option<[u8; 32]> {
@@ -31,14 +30,14 @@ impl Tally {
 
 /// A source that keeps a tally up to date.
 pub(crate) struct Tallied {
-    pub(crate) source: Box<dyn Read>,
+    pub(crate) source: Box<dyn Read + Send>,
     pub(crate) tally: SharedTally,
 }
 
 impl Read for Tallied {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let count = self.source.read(buffer)?;
-        let tally = &mut *self.tally.borrow_mut();
+        let tally = &mut *self.tally.lock();
         tally.bytes += count as u64;
         if let Some(last) = buffer[..count].last() {
             // In UTF-16, a line can end with a zero.

@@ -9,7 +9,7 @@ use pasc_traces::intake::Source;
 use pasc_traces::{Files, Parser, Problem, Step, Whose, json};
 use pasc_vm::Program;
 use std::io::{self, Cursor, Read};
-use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::LazyLock;
 
 static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
@@ -49,10 +49,10 @@ fn files(contents: &[impl AsRef<[u8]>]) -> Files {
         ..Options::default()
     };
     let mut files = Files::new(contents.iter().map(|_| "-".into()), options);
-    let contents = std::cell::RefCell::new(contents.into_iter());
-    files.open = Rc::new(move |_| {
+    let contents = std::sync::Mutex::new(contents.into_iter());
+    files.open = Arc::new(move |_| {
         Ok(Box::new(Pieces(Cursor::new(
-            contents.borrow_mut().next().unwrap(),
+            contents.lock().unwrap().next().unwrap(),
         ))))
     });
     files

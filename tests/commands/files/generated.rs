@@ -9,7 +9,7 @@ use pasc_vm::frame::Frame;
 use pasc_vm::{Program, Value, wire};
 use std::io::{self, Cursor, Read};
 use std::ops::Range;
-use std::rc::Rc;
+use std::sync::Arc;
 use std::sync::LazyLock;
 
 static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
@@ -199,7 +199,7 @@ impl Read for Pieces {
 
 fn read(text: String, options: Options, piece_bytes: u64) -> Result<Vec<Value>, String> {
     let mut files = Files::new(["-".into()], options);
-    files.open = Rc::new(move |_| {
+    files.open = Arc::new(move |_| {
         let bytes = Cursor::new(text.clone().into());
         Ok(Box::new(Pieces(bytes, piece_bytes)))
     });

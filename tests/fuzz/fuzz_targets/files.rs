@@ -70,7 +70,7 @@ fn options(choice: u8) -> Options {
 /// The records, with `None` for a malformed one. Gives `None` if the file is broken.
 fn read(choice: u8, bytes: Vec<u8>, piece_bytes: u64) -> Option<Vec<Option<Record>>> {
     let mut files = Files::new([concat!("fuzzed.", env!("CARGO_BIN_NAME")).into()], options(choice));
-    files.open = std::rc::Rc::new(move |_| Ok(Box::new(Pieces(Cursor::new(bytes.clone()), piece_bytes))));
+    files.open = std::sync::Arc::new(move |_| Ok(Box::new(Pieces(Cursor::new(bytes.clone()), piece_bytes))));
     let mut reader = Reader::open_files(files, vec![Whose { program: &PROGRAM, own: "p" }]).ok()?;
     let mut records = Vec::new();
     loop {

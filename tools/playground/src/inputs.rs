@@ -10,7 +10,7 @@ use pasc_traces::{Problem, Step, Whose, jsonl};
 use pasc_vm::Options;
 use std::io::Cursor;
 use std::path::Path;
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// An error starts with this name and a line number, so that the page can mark the line.
 const FILE_NAME: &str = "inputs";
@@ -32,8 +32,8 @@ pub(crate) fn plan(whose: Whose, message: Option<&str>) -> Plan {
 }
 
 pub(crate) fn feed<'a>(plan: &'a Plan, text: &str) -> Result<Feed<'a>, Problem> {
-    let bytes: Rc<[u8]> = text.as_bytes().into();
-    let open: Opener = Rc::new(move |_| Ok(Box::new(Cursor::new(bytes.clone()))));
+    let bytes: Arc<[u8]> = text.as_bytes().into();
+    let open: Opener = Arc::new(move |_| Ok(Box::new(Cursor::new(bytes.clone()))));
     Feed::open(&plan.reading, plan.processes(), open).map_err(Problem::Broken)
 }
 

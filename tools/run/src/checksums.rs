@@ -5,7 +5,7 @@
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{count_grouped, say};
-use pasc_host::guard::twice;
+use pasc_host::sides::twice;
 use pasc_job::code_check;
 use pasc_job::feed::way_in;
 use pasc_traces::checksums::Verifier;
@@ -43,7 +43,7 @@ pub fn verify(path: &Path, prints: bool) -> Result<Code, Failed> {
 struct Side {
     name: String,
     prints: bool,
-    input: BufReader<Box<dyn Read>>,
+    input: BufReader<Box<dyn Read + Send>>,
     verifier: Verifier,
     line: Vec<u8>,
 }
@@ -72,7 +72,8 @@ impl Side {
         Ok(Some(if self.prints { content } else { Vec::new() }))
     }
 
-    fn verdict(&self) -> Result<String, Failed> {
+    /// Only a unique borrow of a side can go to the second core.
+    fn verdict(&mut self) -> Result<String, Failed> {
         let verdict = verdict(&self.verifier).map_err(|problem| self.found(&problem))?;
         Ok(format!("{}: {verdict}", self.name))
     }
@@ -84,7 +85,7 @@ impl Side {
 
 /// Reads a line, or all lines of a row that has line breaks in quotes. Returns false at the end.
 fn read_line(
-    input: &mut BufReader<Box<dyn Read>>,
+    input: &mut BufReader<Box<dyn Read + Send>>,
     is_csv: bool,
     line: &mut Vec<u8>,
 ) -> io::Result<bool> {
@@ -143,7 +144,7 @@ mod tests {
     }
 
     fn verified(bytes: Vec<u8>) -> Result<Vec<u8>, String> {
-        let mut input = BufReader::new(Box::new(io::Cursor::new(bytes)) as Box<dyn Read>);
+        let mut input = BufReader::new(Box::new(io::Cursor::new(bytes)) as Box<dyn Read + Send>);
         let mut verifier = Verifier::default();
         let mut line = Vec::new();
         let mut content = Vec::new();

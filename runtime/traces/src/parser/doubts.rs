@@ -34,7 +34,7 @@ impl Parser<'_> {
         }
         self.present.has_ended = true;
         let name = &self.name;
-        let bytes = self.present.tally.borrow().bytes;
+        let bytes = self.present.tally.lock().bytes;
         if bytes == 0 && !self.present.may_be_empty {
             let text = format!(
                 "{name}: the file is empty; check the program that wrote it, or leave it out"
@@ -46,7 +46,7 @@ impl Parser<'_> {
                 self.doubts
                     .extend(self.present.wrong_checksum(name, u64::MAX));
             }
-            let ends_inside_line = self.present.tally.borrow().ends_inside_line;
+            let ends_inside_line = self.present.tally.lock().ends_inside_line;
             let starts_with_sum = self.rules[0].starts_with_sum();
             self.doubts
                 .extend(records.doubts_at_end(ends_inside_line, starts_with_sum));
@@ -65,7 +65,7 @@ impl Parser<'_> {
             self.doubts
                 .extend(rules.moved_dates(&self.messages.clock, name));
         }
-        if let Some(digest) = self.present.tally.borrow().digest() {
+        if let Some(digest) = self.present.tally.lock().digest() {
             let records = self.records - self.present.records_before;
             let file = FinishedFile {
                 digest,
@@ -83,7 +83,7 @@ impl PresentFile {
         if self.has_wrong_checksum {
             return None;
         }
-        let tally = self.tally.borrow();
+        let tally = self.tally.lock();
         let problem = tally.checks.problem_up_to(line)?;
         self.has_wrong_checksum = true;
         let text = format!(

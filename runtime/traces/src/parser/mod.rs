@@ -26,7 +26,7 @@ use finished::Finished;
 use pasc_vm::frame::Frame;
 use std::collections::VecDeque;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 /// The two forms of a trace.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -66,7 +66,7 @@ impl Files {
         Files {
             paths: paths.into_iter().collect(),
             options,
-            open: Rc::new(intake::open),
+            open: Arc::new(intake::open),
             folder: PathBuf::new(),
             takes_digests: false,
         }

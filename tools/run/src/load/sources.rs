@@ -5,7 +5,7 @@
 
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
-use pasc_host::cores::on_second_core;
+use pasc_host::sides::on_second_core;
 use pasc_lang::{MAX_MODULES, MAX_SOURCE_BYTES, SourceFile};
 use pasc_traces::bounded::read_text;
 use std::ffi::OsStr;

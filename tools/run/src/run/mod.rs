@@ -50,7 +50,7 @@ pub fn run(subjects: &[Subject], trace: &Path, settings: &Settings) -> Result<Co
         },
         defers_interrupt: false,
     };
-    let plans = pasc_host::guard::both(|_| settings.plan(subjects, trace));
+    let plans = pasc_host::sides::both(|_| settings.plan(subjects, trace));
     run_watched(&plans, Start::default(), &tools)
 }
 

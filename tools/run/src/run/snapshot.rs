@@ -13,8 +13,9 @@ use pasc_console::file_kind::FileKind;
 use pasc_console::output::{Target, protect_inputs};
 use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
-use pasc_host::cores::on_second_core;
+use pasc_host::sides::on_second_core;
 use pasc_job::schedule::Schedule;
+use pasc_job::world::World;
 use pasc_traces::{Problem, Whose, inputs, invisible};
 use std::cell::RefCell;
 use std::path::Path;
@@ -94,7 +95,8 @@ impl<'a> Snapshot<'a> {
         }
         if review.may_accept() {
             snapshot.new = Some(Target::replace(path)?);
-            snapshot.write(|_| Ok(Header::line(&settings.options)))?;
+            let options = &settings.options;
+            snapshot.write(|_| Ok(Header::line(options)))?;
         } else {
             inputs::note(path);
         }
@@ -172,19 +174,19 @@ impl<'a> Snapshot<'a> {
     }
 
     /// Takes the input that is about to run.
-    pub(super) fn input(&mut self, [schedule, second]: [&Schedule; 2]) -> Result<(), Failed> {
+    pub(super) fn input(&mut self, world: &mut World) -> Result<(), Failed> {
         if !self.is_exact() {
             return Ok(());
         }
-        let (kind, line) = schedule.input_line();
+        let (kind, line) = world.schedule().input_line();
         // Only a new file needs the second side's line.
         let mut lines = [line, String::new()];
         if self.may_accept() {
-            (_, lines[1]) = on_second_core(|| second.input_line());
+            (_, lines[1]) = world.on_last_side(|second| second.input_line());
         }
         match kind {
             Kind::Event => self.event = Some(lines),
-            kind => self.take_input(kind, &lines, schedule)?,
+            kind => self.take_input(kind, &lines, world.schedule())?,
         }
         Ok(())
     }
@@ -215,7 +217,8 @@ impl<'a> Snapshot<'a> {
         // One new output would change the checksums of all later ones.
         let bare = |side: usize| split_checksum(lines[side]).0;
         let bare = if self.is_exact() {
-            self.write(|side| Ok(readable_line(schedule.whose().program, &bare(side))))?
+            let program = schedule.whose().program;
+            self.write(|side| Ok(readable_line(program, &bare(side))))?
         } else {
             bare(0)
         };
@@ -244,7 +247,7 @@ impl<'a> Snapshot<'a> {
     /// Takes the lines of the final states. Each side calls `lines`.
     pub(super) fn states(
         &mut self,
-        mut lines: impl FnMut() -> Result<String, Failed>,
+        mut lines: impl FnMut() -> Result<String, Failed> + Send,
     ) -> Result<(), Failed> {
         let lines = self.write(|_| lines())?;
         let Comparison::Exact(exact) = &mut self.comparison else {
@@ -257,7 +260,7 @@ impl<'a> Snapshot<'a> {
     /// `lines` makes the lines of a side. Returns those of the first side.
     fn write(
         &mut self,
-        mut lines: impl FnMut(usize) -> Result<String, Failed>,
+        mut lines: impl FnMut(usize) -> Result<String, Failed> + Send,
     ) -> Result<String, Failed> {
         let written = |lines: &str| {
             String::from_iter(lines.lines().map(|line| invisible::escaped(line) + "\n"))

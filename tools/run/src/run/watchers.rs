@@ -154,7 +154,7 @@ impl<'a> Watcher<'a> for Watchers<'a> {
             })?;
         }
         match &mut self.snapshot {
-            Some(snapshot) => snapshot.input(world.schedules()),
+            Some(snapshot) => snapshot.input(world),
             None => Ok(()),
         }
     }
@@ -208,12 +208,10 @@ impl<'a> Watcher<'a> for Watchers<'a> {
         let Some(snapshot) = &mut self.snapshot else {
             return Ok(());
         };
-        let lines = pasc_host::guard::twice("an output", |side| {
-            Ok::<_, Damaged>(jsonl::output_line(
-                schedule.whose(),
-                frames[side],
-                schedule.members.len() > 1,
-            ))
+        let whose = schedule.whose();
+        let has_several = schedule.members.len() > 1;
+        let lines = pasc_host::sides::twice("an output", |side| {
+            Ok::<_, Damaged>(jsonl::output_line(whose, frames[side], has_several))
         })?;
         snapshot.output(lines.each_ref().map(|line| line.trim_end()), schedule)
     }

@@ -193,7 +193,7 @@ impl Request<'_> {
     /// Checks that the program can handle the records of the copy.
     fn check_copy(&self, plan: &Plan, text: String) -> Result<(), Failed> {
         let open: pasc_traces::intake::Opener =
-            std::rc::Rc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
+            std::sync::Arc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
         let mut copy = Replay::new(plan, Feed::open(&plan.reading, plan.processes(), open)?);
         let mut machines = start_machines(plan, None)?;
         while let Some(process) = copy.advance()? {

@@ -3,7 +3,7 @@
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Target;
 use pasc_console::report::{count, say};
-use pasc_host::guard::both;
+use pasc_host::sides::both;
 use pasc_traces::{Form, Record, Whose, frames, jsonl, shown};
 use std::path::Path;
 

@@ -9,19 +9,19 @@ mod file;
 pub use file::SystemFile;
 
 use crate::bounded::{reserve, too_large};
-use std::cell::RefCell;
+use crate::shared::Shared;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, Cursor, ErrorKind, Read};
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
+use std::sync::Arc;
 
 const PIECE_BYTES: usize = 1 << 16;
 /// How far one parser may be ahead of the other. The largest record of a binary trace has about half of this.
 const MAX_LEAD_BYTES: usize = 2 << 30;
 
 /// The bytes of one file.
-pub trait Source: Read {
+pub trait Source: Read + Send {
     /// Gives the next bytes without consuming them. `None` if this source cannot do that.
     fn peek(&mut self, _buffer: &mut [u8]) -> Option<io::Result<usize>> {
         None
@@ -34,9 +34,9 @@ pub trait Source: Read {
 }
 
 impl Source for io::Stdin {}
-impl<T: AsRef<[u8]>> Source for Cursor<T> {}
+impl<T: AsRef<[u8]> + Send> Source for Cursor<T> {}
 
-pub type Opener = Rc<dyn Fn(&Path) -> io::Result<Box<dyn Source>>>;
+pub type Opener = Arc<dyn Fn(&Path) -> io::Result<Box<dyn Source>> + Send + Sync>;
 
 /// Opens a file, or stdin for `-`.
 pub fn open(path: &Path) -> io::Result<Box<dyn Source>> {
@@ -48,7 +48,7 @@ pub fn open(path: &Path) -> io::Result<Box<dyn Source>> {
 }
 
 /// Runs work where the second parser runs, which can be another core.
-pub type ForSecond = fn(&mut dyn FnMut());
+pub type ForSecond = fn(&mut (dyn FnMut() + Send));
 
 /// An opener for two parsers that take turns. The first to ask for a file opens it for both.
 pub fn shared(open: Opener) -> Opener {
@@ -57,21 +57,21 @@ pub fn shared(open: Opener) -> Opener {
 
 /// Like [`shared`], but only `for_second` touches the second parser's bytes.
 pub fn shared_with(open: Opener, for_second: ForSecond) -> Opener {
-    let waiting: RefCell<Option<(PathBuf, Tap)>> = RefCell::default();
-    Rc::new(move |path| {
-        if let Some((_, tap)) = waiting.take().filter(|(opened, _)| opened == path) {
+    let waiting: Shared<Option<(PathBuf, Tap)>> = Shared::default();
+    Arc::new(move |path| {
+        if let Some((_, tap)) = waiting.lock().take().filter(|(opened, _)| opened == path) {
             return Ok(Box::new(tap));
         }
-        let intake = Rc::new(RefCell::new(Intake {
+        let intake = Shared::new(Intake {
             source: open(path)?,
             copies: [Queue::new(), Queue::new()],
             for_second,
-        }));
+        });
         let [first, second] = [0, 1].map(|side| Tap {
             intake: intake.clone(),
             side,
         });
-        waiting.replace(Some((path.to_owned(), second)));
+        *waiting.lock() = Some((path.to_owned(), second));
         Ok(Box::new(first))
     })
 }
@@ -182,7 +182,7 @@ fn repeat(end: &io::Result<usize>) -> io::Result<usize> {
 
 /// One parser's end of an [`Intake`].
 struct Tap {
-    intake: Rc<RefCell<Intake>>,
+    intake: Shared<Intake>,
     side: usize,
 }
 
@@ -190,7 +190,7 @@ impl Source for Tap {}
 
 impl Read for Tap {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        let intake = &mut *self.intake.borrow_mut();
+        let intake = &mut *self.intake.lock();
         loop {
             let own = &mut intake.copies[self.side];
             if let Some(piece) = own.pieces.front_mut() {
@@ -267,7 +267,7 @@ mod tests {
 
     #[test]
     fn both_parsers_learn_that_the_file_was_overwritten() {
-        let open = shared(Rc::new(|_| Ok(Box::new(Overwritten))));
+        let open = shared(Arc::new(|_| Ok(Box::new(Overwritten))));
         for _ in 0..2 {
             let read = open(Path::new("trace")).and_then(|mut tap| tap.read(&mut [0; 8]));
             assert!(read.is_err_and(|error| error.to_string().contains("overwritten")));
@@ -288,7 +288,7 @@ mod tests {
         ];
         for (number, fault) in faults.into_iter().enumerate() {
             for calls_left in 0..12 {
-                let open = shared(Rc::new(move |_| {
+                let open = shared(Arc::new(move |_| {
                     Ok(Box::new(Faulty {
                         rest: TEXT,
                         calls_left,

@@ -23,8 +23,9 @@ use describe::Request;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_console::review::Review;
-use pasc_host::cores::{self, NoSecondCore};
-use pasc_host::guard::{Damaged, twice};
+use pasc_host::cores::NoSecondCore;
+use pasc_host::guard::Damaged;
+use pasc_host::sides::{twice, use_two_cores_for_sides};
 use pasc_job::code_check;
 use pasc_job::machine::Subject;
 use pasc_job::options::{FAULTS, JobArgs, assignment};
@@ -171,7 +172,7 @@ pub struct SavedState<'a> {
 }
 
 /// The options that need the code of a node, on which this crate does not depend.
-pub trait NodeSupport {
+pub trait NodeSupport: Sync {
     /// Also gives the process the settings that belong to that state, unless the options name others.
     fn read_state(&self, saved: &SavedState, subject: &mut Subject) -> Result<Contents, Failed>;
 
@@ -180,7 +181,7 @@ pub trait NodeSupport {
 }
 
 /// Parses the command line once more, because each side of a run has its own arguments.
-pub type ParseAgain<'a> = &'a dyn Fn() -> Result<RunArgs, Failed>;
+pub type ParseAgain<'a> = &'a (dyn Fn() -> Result<RunArgs, Failed> + Sync);
 
 pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<Code, Failed> {
     let both = [args, &parse()?];
@@ -219,7 +220,7 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
 
 /// One core may have made both requests so far, so each core makes the request again.
 fn use_two_cores(request: &Request, parse: ParseAgain) -> Result<(), Failed> {
-    cores::use_two_cores_for_sides().map_err(|why| match why {
+    use_two_cores_for_sides().map_err(|why| match why {
         NoSecondCore::NoThread(error) => Failed::io(format!(
             "`--two-cores` cannot start a thread: {error}; raise the limits on memory and threads"
         )),
