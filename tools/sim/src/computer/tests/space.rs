@@ -128,10 +128,10 @@ fn reclaiming_changes_no_value_and_survives_restarts_and_copies() {
                     && receiver.run(500_000)
                     && receiver.states()[1] == node.states()[1]
             );
-            let words = node.core.processes.machine(1).copies();
+            let words = node.core.processes.machine(1).copies().concat();
             node.stop();
             node = rig.start(&launch).unwrap();
-            assert!(node.core.processes.machine(1).copies() == words);
+            assert!(node.core.processes.machine(1).copies().concat() == words);
         }
     }
     let [ours, theirs] = [node, reference].map(|mut it| it.core.processes.machine(1).usage());
