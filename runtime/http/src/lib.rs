@@ -49,7 +49,6 @@ const HEARTBEAT: Duration = Duration::from_millis(100);
 type SendFrames = Box<dyn Fn(&[u8]) + Send>;
 
 /// What a server needs to know.
-#[non_exhaustive]
 pub struct Settings {
     /// Where it listens.
     pub listen: SocketAddr,

@@ -22,7 +22,6 @@ const SHOWN_KEY_BYTES: usize = 200;
 
 /// The result of a copy. Each loss and difference has been named on stderr.
 #[derive(Default)]
-#[non_exhaustive]
 pub struct Outcome {
     /// The keys that are equal on both sides.
     pub verified: usize,
