@@ -5,7 +5,7 @@ use crate::resolve::{self, Files};
 use crate::source::{SourceFile, Span};
 use crate::syntax::ast::{Event, ItemKind};
 use crate::typed::Body;
-use crate::{checked_files, codegen, typing};
+use crate::{check, checked_files, codegen};
 
 /// How much of a file is checked.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -41,7 +41,7 @@ pub fn check_scoped(
     if scopes[1..].contains(&Scope::Whole) {
         let files = load();
         if files.diagnostics.is_empty() {
-            let more = files.shown(typing::check_every_module(&files)).into_iter();
+            let more = files.shown(check::check_every_module(&files)).into_iter();
             // Only the program itself tells what is unused.
             let more = more.filter(|it| it.code != &codes::UNUSED_DECLARATION);
             found.extend(more.filter(|it| scope_at(it.span) == Scope::Whole));

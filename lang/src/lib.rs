@@ -14,18 +14,25 @@
 //! | `format/` | formats source files without changing their tokens or comments |
 //! | `typed/` | the checked program, which the stages below build and read |
 //! | `resolve/` | loads the files of a program, and resolves the declared names and types |
-//! | `typing/` | checks types and effects, and lowers the syntax tree to the checked program |
+//! | `typing/` | checks types and effects, and turns the syntax tree into the typed tree |
+//! | `flow/` | follows control and data through the typed tree |
+//! | `lints/` | finds likely mistakes in the typed tree |
+//! | `lowering/` | rewrites the typed tree: combines handlers, and adds checks at run time |
 //! | `optimise/` | shortens bytecode, keeping its effects and errors in order |
 //! | `aliases/` | decides from the bytecode which values are copied, moved or used where they lie |
 //! | `codegen/` | generates bytecode, again and again until `aliases/` finds nothing to change, and verifies it |
 //! | `editor/` | answers an editor's questions about unfinished code |
 
 mod aliases;
+mod check;
 mod codegen;
 mod diagnostics;
 pub mod editor;
+mod flow;
 mod folder;
 mod format;
+mod lints;
+mod lowering;
 mod mistakes;
 mod optimise;
 mod resolve;
@@ -76,7 +83,7 @@ pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
 
 /// Checks a program, and returns the syntax trees of its files for the reference evaluator.
 pub fn trees(source: &SourceFile) -> Result<Trees, Vec<Diagnostic>> {
-    typing::trees(&resolve::load(source))
+    check::trees(&resolve::load(source))
 }
 
 /// What to compile. The default is the program as a server runs it.
@@ -194,7 +201,7 @@ fn checked_files(
     extras: Extras,
 ) -> Result<Checked, Vec<Diagnostic>> {
     let mut diagnostics = files.diagnostics.clone();
-    let (module, mut found) = typing::check(&files, extras);
+    let (module, mut found) = check::check(&files, extras);
     if diagnostics.iter().any(|it| it.code.breaks_structure()) {
         // The checker has seen only a guess at what the program is.
         found.clear();

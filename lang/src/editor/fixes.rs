@@ -1,11 +1,11 @@
 //! Quick fixes. The code that finds a mistake makes its edit; see `diagnostics/edit.rs`. An edit is offered only if the compiler then has
 //! nothing new to say.
 
+use crate::check::check_with_edits;
 use crate::diagnostics::{Diagnostic, Edit, codes};
 use crate::mistakes;
 use crate::resolve::load;
 use crate::source::{SourceFile, Span};
-use crate::typing::check_with_edits;
 
 /// An edit that makes a diagnostic go away.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::exposure::{Exposure, Exposures};
 use super::repair::{moved, repaired};
 use super::symbol::Kind;
+use crate::check::uses;
 use crate::diagnostics::Diagnostic;
 use crate::resolve::{Files, Part, load};
 use crate::source::{SourceFile, Span};
 use crate::syntax::ast::{self, ItemKind};
 use crate::syntax::{Token, lex};
-use crate::typing::{Meaning, uses};
+use crate::typing::Meaning;
 
 /// A file that can hold a name.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]

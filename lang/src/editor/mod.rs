@@ -32,10 +32,11 @@ pub use {
 
 use std::ops::Range;
 
+use crate::check::check_every_module;
 use crate::diagnostics::{Diagnostic, settle};
 use crate::resolve::load;
 use crate::source::{MAX_SOURCE_BYTES, SourceFile};
-use crate::typing::{check_every_module, inspect};
+use crate::typing::inspect;
 use context::Tokens;
 use repair::repaired;
 use scope::Scope;

@@ -277,6 +277,12 @@ impl<'a> Names<'a> {
         self.diagnostics.push(finding.diagnostic);
     }
 
+    /// Reports an error, and gives up on the construct that has it.
+    pub(crate) fn reject<T>(&mut self, finding: impl Into<Finding>) -> Option<T> {
+        self.report(finding);
+        None
+    }
+
     /// The hint that proposes the nearest of some names. Once there are more
     /// diagnostics than are shown, it is not worth the search.
     pub(crate) fn near<'n>(
@@ -313,6 +319,34 @@ impl<'a> Names<'a> {
     /// The number of a function with this name that a module sees.
     pub(crate) fn function(&self, module: &str, name: &str) -> Option<usize> {
         self.functions.get_index_of(&qualified(module, name))
+    }
+
+    /// The number of the constant that a name means in the code of a module.
+    pub(crate) fn constant_named(&self, module: &str, name: &str) -> Option<usize> {
+        let key = match name.split_once('.') {
+            Some((prefix, name)) => qualified(self.module_named(prefix)?, name),
+            None => qualified(module, name),
+        };
+        self.constants.get_index_of(&key)
+    }
+
+    /// The message whose type this is.
+    pub(crate) fn message_of(&self, record: TypeId) -> Option<MessageId> {
+        let mut messages = self.messages.values();
+        let message = messages.find(|message| message.record == Some(record))?;
+        Some(message.id)
+    }
+
+    /// The type of what an option holds; `None` for other types.
+    pub(crate) fn option_value(&self, ty: TypeId) -> Option<TypeId> {
+        match self.types.get(ty) {
+            Some(&Type::Option { value }) => Some(value),
+            _ => None,
+        }
+    }
+
+    pub(crate) fn is_date(&self, ty: TypeId) -> bool {
+        self.date == Some(ty)
     }
 
     /// The types for which an instance of a generic record stands; none for other types.

@@ -326,3 +326,13 @@ pub(crate) fn is_zero(value: &Expr) -> bool {
         _ => constant_int(value) == Some(0),
     }
 }
+
+pub(crate) fn date_exists([year, month, day]: [i64; 3]) -> bool {
+    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
+    let days = match month {
+        2 => 28 + i64::from(is_leap),
+        4 | 6 | 9 | 11 => 30,
+        _ => 31,
+    };
+    (1..=9999).contains(&year) && (1..=12).contains(&month) && (1..=days).contains(&day)
+}

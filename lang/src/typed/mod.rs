@@ -1,9 +1,13 @@
-//! The checked program, which the checker builds and the code generator reads.
+//! The checked program, which `typing/` builds and the later stages read.
 //!
 //! Names are resolved and every expression has a type from the machine's type table.
 
+pub(crate) mod alias;
+pub(crate) mod annotated;
+pub(crate) mod behaviour;
+pub(crate) mod conditions;
 pub(crate) mod constant;
-pub(crate) mod keys;
+pub(crate) mod draft;
 pub(crate) mod rewrite;
 pub(crate) mod script;
 pub(crate) mod term;

@@ -14,6 +14,9 @@ use crate::source::Span;
 /// instruction can name is kept for the machine.
 pub const MAX_REGISTERS: usize = 240;
 
+/// How many functions a program may come to, those for each set of types counted apart.
+pub(crate) const MAX_FUNCTIONS: usize = 4000;
+
 /// A local variable: an index into [`Body::locals`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct LocalId(pub(crate) usize);
@@ -517,6 +520,10 @@ impl Expr {
 
     pub(crate) fn local(local: LocalId, ty: TypeId, span: Span) -> Self {
         Expr::new(ExprKind::Local(local), ty, span)
+    }
+
+    pub(crate) fn is_local_or_field(&self) -> bool {
+        matches!(self.kind, ExprKind::Local(_) | ExprKind::Field(..))
     }
 
     /// The literal of a small prebuilt constant, which is cheaper to build than to copy.

@@ -1,94 +1,90 @@
-//! The checks that follow the flow of control. They run last, because they need to know what each function changes.
+//! Begins and ends bodies, and keeps what lints need of each.
 
 use super::checker::Checker;
-use super::disturbed_traversals::Traversal;
-use super::dropped_values::{Actions, Dropped};
-use super::flow::{Builder, Graph};
-use super::origin::{Variable, variables};
-use super::replaced_parts::{MatchedPart, matched_parts};
-use super::scope::Scope;
-use super::stale_copies::WriteBack;
-use crate::resolve::PRELUDE;
+use super::scope::{Region, Scope};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
-use crate::typed::{Block, Function, FunctionId};
-
-/// What those checks keep of a body.
-#[derive(Debug)]
-pub(super) struct BodyFlow {
-    /// The function whose body it is.
-    pub(super) function: Option<FunctionId>,
-    pub(super) span: Span,
-    pub(super) graph: Graph,
-    dropped: Vec<Dropped>,
-    debugged: Vec<(Span, Actions)>,
-    /// Its `var` names from patterns.
-    pub(super) parts: Vec<MatchedPart>,
-    /// Its `var` variables, without the parameters.
-    pub(super) variables: Vec<Variable>,
-    pub(super) write_backs: Vec<WriteBack>,
-    pub(super) traversals: Vec<Traversal>,
-}
+use crate::typed::annotated::{AnnotatedBody, Code};
+use crate::typed::*;
 
 impl Checker<'_> {
-    /// Keeps the flow of a body that was checked in `scope`. If it is not complete, what is missing may read any change.
-    pub(super) fn note_flow(
-        &mut self,
-        block: &Block,
-        span: Span,
-        scope: &mut Scope,
-        is_complete: bool,
-    ) {
-        let dropped = std::mem::take(&mut scope.dropped);
-        self.warn_of_converted_variables(block, scope);
-        let builder = Builder::new(block, scope);
-        let is_library = self.names.module(&self.functions.module).is_library;
-        let body = BodyFlow {
-            function: self.functions.current.filter(|_| is_complete),
-            parts: matched_parts(&builder, self.types()),
-            variables: match self.functions.module == PRELUDE || !is_complete {
-                true => Vec::new(),
-                false => variables(self, &builder),
-            },
-            write_backs: if is_library {
-                Vec::new()
-            } else {
-                self.write_backs(&builder)
-            },
-            traversals: if is_library {
-                Vec::new()
-            } else {
-                self.traversals(&builder)
-            },
-            graph: builder.finish(),
-            span,
-            dropped,
-            debugged: std::mem::take(&mut scope.debugged),
-        };
-        self.functions.bodies.push(body);
-    }
-
-    /// `functions` have their effects, and are `None` if one of them has an error.
-    pub(super) fn check_flows(&mut self, functions: Option<&[Function]>) {
-        let bodies = std::mem::take(&mut self.functions.bodies);
-        self.check_replaced_parts(&bodies);
-        self.warn_of_lost_changes(&bodies);
-        self.warn_of_stale_copies(&bodies);
-        self.warn_of_disturbed_traversals(&bodies);
-        let Some(functions) = functions else { return };
-        for body in &bodies {
-            self.warn_of_unstored(body, functions);
-            for (span, _) in body.debugged.iter().filter(|it| it.1.has_effect(functions)) {
-                self.report(super::instrumentation::has_effect(*span));
-            }
-            for dropped in &body.dropped {
-                self.warn_of_dropped(dropped, functions);
-            }
+    /// Replaces the current scope with an empty one. Constants and failed steps of tests are never finished, so their notes are kept here.
+    pub(super) fn begin_scope(&mut self, region: Region) {
+        let scope = std::mem::replace(&mut self.scope, Scope::new(region));
+        if !scope.notes.is_empty() {
+            let body = AnnotatedBody {
+                is_library: false,
+                is_finished: false,
+                ..self.annotated(scope, None, Span::default())
+            };
+            self.bodies.push(body);
         }
     }
 
-    /// The name of a function, and whether it belongs to the prelude.
-    pub(super) fn function_name_of(&self, function: FunctionId) -> (&str, bool) {
-        let row = &self.names.functions[self.functions.instances[function.0].declared];
-        (&row.declared.name.text, row.module == PRELUDE)
+    /// Ends the current scope with a body that is one value.
+    pub(super) fn finish_value(&mut self, value: Option<Expr>) -> Option<Body> {
+        let span = value.as_ref().map_or(Span::default(), |value| value.span);
+        let block = value.map(|value| Block::with_value(Vec::new(), value));
+        self.finish(block, span)
+    }
+
+    /// Ends the current scope with this body.
+    pub(super) fn finish(&mut self, mut block: Option<Block>, span: Span) -> Option<Body> {
+        let region = self.scope.region;
+        if let (Some(block), Region::Handler | Region::Alone) = (&mut block, region) {
+            block.statements.splice(..0, self.reach(span));
+        }
+        let mut scope = std::mem::replace(&mut self.scope, Scope::new(region));
+        self.functions.calls.append(&mut scope.calls);
+        let too_many = scope.too_many;
+        let unstable = std::mem::take(&mut scope.unstable);
+        let locals = scope.locals.iter().map(|local| Local {
+            name: local.name.clone(),
+            changeable: local.changeable,
+            parts_only: local.parts_only,
+        });
+        let locals = locals.collect();
+        let annotated = self.annotated(scope, block.clone(), span);
+        let is_complete = annotated.is_complete();
+        self.bodies.push(annotated);
+        if let Some(name) = too_many {
+            let message = format!("more than {MAX_REGISTERS} variables are in scope here");
+            return self.reject(
+                Diagnostic::new(&codes::TOO_MANY_REGISTERS, name, message).hint(
+                    "declare variables in the block that uses them, or group them in records",
+                ),
+            );
+        }
+        is_complete.then_some(Body {
+            locals,
+            block: block?,
+            unstable,
+            span,
+        })
+    }
+
+    fn annotated(&self, scope: Scope, block: Option<Block>, span: Span) -> AnnotatedBody {
+        let unused = scope.passed.into_iter().filter(|passed| !passed.used);
+        AnnotatedBody {
+            span,
+            function: self.functions.current,
+            is_library: self.is_in_library(),
+            is_observer: scope.region == Region::Observer,
+            is_finished: scope.too_many.is_none(),
+            code: match (block, scope.remains) {
+                (Some(block), _) => Code::Whole(block),
+                (None, Some(remains)) => Code::Remains(remains),
+                (None, None) => Code::Missing,
+            },
+            locals: scope.locals,
+            unused_functions: unused
+                .map(|passed| (passed.name.text, passed.name.span))
+                .collect(),
+            alias_uses: scope.alias_uses,
+            added_keys: scope.added_keys,
+            rejected: scope.rejected,
+            notes: scope.notes,
+            trial_instances: None,
+        }
     }
 }

@@ -2,13 +2,14 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::alias::{Alias, has_alias, is_lookup};
 use super::checker::{Checker, all};
-use super::pattern::{Part, Taken, all_of, is_flat, joined, lets};
+use super::pattern::{Part, Taken, has_alias, is_flat, is_lookup, lets};
 use super::shape::Shape;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::alias::Alias;
+use crate::typed::conditions::{all_of, joined};
 use crate::typed::*;
 
 /// What a block is asked for.

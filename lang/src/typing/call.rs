@@ -12,6 +12,7 @@ use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{DECIMAL, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::Note;
 use crate::typed::*;
 
 /// A call that was checked.
@@ -63,8 +64,12 @@ impl<'a> Checker<'a> {
         let called = self.called(index, name, given, hint, value.span);
         if let Some(called) = &called
             && self.names.function(DECIMAL, "of") == Some(index)
+            && let [Argument::Value(units), Argument::Value(places)] = &called.arguments[..]
         {
-            self.note_units(&called.arguments);
+            self.note(Note::DecimalOf {
+                units: units.clone(),
+                places: places.clone(),
+            });
         }
         Some(called)
     }
@@ -240,7 +245,7 @@ impl<'a> Checker<'a> {
     /// Checks the arguments for a function, which comes with its signature and with whether it has effects.
     pub(super) fn bind_arguments<'g>(
         &mut self,
-        (function, signature, acts): (FunctionId, super::instances::Signature, bool),
+        (function, signature, acts): (FunctionId, annotated::Signature, bool),
         given: impl Iterator<Item = Option<Given<'g>>>,
         name: &ast::Name,
         span: Span,

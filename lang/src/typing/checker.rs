@@ -17,17 +17,20 @@ use crate::diagnostics::{Diagnostic, Finding, codes, phrases};
 use crate::resolve::{Files, Names};
 use crate::source::{SourceFile, Span};
 use crate::syntax::ast;
+use crate::typed::annotated::AnnotatedBody;
 
 /// Checks one program. Each of the other files adds the methods for one part of the language.
-pub(super) struct Checker<'a> {
-    pub(super) names: Names<'a>,
+pub(crate) struct Checker<'a> {
+    pub(crate) names: Names<'a>,
     /// The text of all files, for hints.
     pub(super) source: &'a SourceFile,
-    pub(super) files: &'a Files,
-    pub(super) extras: Extras,
-    pub(super) tests: Tests,
+    pub(crate) files: &'a Files,
+    pub(crate) extras: Extras,
+    pub(crate) tests: Tests,
     /// The body that is being checked.
     pub(super) scope: Scope,
+    /// The bodies that were checked so far.
+    pub(super) bodies: Vec<AnnotatedBody>,
     pub(super) functions: Functions,
     /// The size of all uses of constants so far, see [`crate::typed::constant::MAX_USED_BYTES`].
     pub(super) used_bytes: usize,
@@ -41,9 +44,9 @@ pub(super) struct Checker<'a> {
     /// The cursor of an editor, if one asks.
     pub(super) watch: Option<Watch>,
     /// The types of expressions, if the reference evaluator asks for them.
-    pub(super) expr_types: Option<ExprTypes>,
+    pub(crate) expr_types: Option<ExprTypes>,
     /// The uses of the names that an editor asks about.
-    pub(super) uses: Uses,
+    pub(crate) uses: Uses,
 }
 
 /// The default of a field, which is computed when it is first needed.
@@ -64,6 +67,7 @@ impl<'a> Checker<'a> {
             extras: Extras::default(),
             tests: Tests::default(),
             scope: Scope::new(Region::Constant),
+            bodies: Vec::new(),
             functions: Functions::default(),
             used_bytes: 0,
             prebuilt: Prebuilt::default(),
@@ -80,13 +84,6 @@ impl<'a> Checker<'a> {
         self.names.report(finding);
     }
 
-    /// Reports a warning about constants that make no sense, except in a test, which may try them on purpose.
-    pub(super) fn warn_outside_tests(&mut self, warning: Diagnostic) {
-        if self.scope.region != Region::Observer && !self.is_in_library() {
-            self.report(warning);
-        }
-    }
-
     pub(super) fn is_in_library(&self) -> bool {
         self.names.module(&self.functions.module).is_library
     }
@@ -101,8 +98,7 @@ impl<'a> Checker<'a> {
 
     /// Reports an error, and gives up on the construct that has it.
     pub(super) fn reject<T>(&mut self, finding: impl Into<Finding>) -> Option<T> {
-        self.report(finding);
-        None
+        self.names.reject(finding)
     }
 
     /// The error for a value of the wrong type.

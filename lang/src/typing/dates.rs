@@ -9,17 +9,12 @@ use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::DATE;
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::constant::date_exists;
 use crate::typed::*;
-
-pub(super) const DAY_US: i64 = 86_400_000_000;
 
 pub(super) const MOVE_A_DATE: &str = "to move a date, write `date.add_days(d, n)` or `date.add_months(d, n)`; for the date of a time, write `date.of(time)`";
 
 impl Checker<'_> {
-    pub(super) fn is_date(&self, ty: TypeId) -> bool {
-        self.names.date == Some(ty)
-    }
-
     /// A literal such as `"2030-01-31"`, where a `Date` is expected.
     pub(super) fn date_literal(&mut self, text: &str, span: Span) -> Option<Expr> {
         let Some(fields) = parse(text) else {
@@ -43,7 +38,7 @@ impl Checker<'_> {
         }
         match self.sketch(right) {
             Sketch::Text => self.names.date,
-            Sketch::Known(ty) if self.is_date(ty) => Some(ty),
+            Sketch::Known(ty) if self.names.is_date(ty) => Some(ty),
             _ => hint,
         }
     }
@@ -51,8 +46,9 @@ impl Checker<'_> {
     /// Reports a comparison of a time with a date. As a time, the date would stand only for its first instant.
     pub(super) fn refuse_time_and_date(&mut self, left: &Expr, right: &Expr) -> Option<()> {
         let is_time = |value: &Expr| value.ty == self.names.basic.duration;
-        let is_day =
-            |value: &Expr| self.is_date(value.ty) || is_quoted_date(self.source.slice(value.span));
+        let is_day = |value: &Expr| {
+            self.names.is_date(value.ty) || is_quoted_date(self.source.slice(value.span))
+        };
         if is_time(left) && is_day(right) || is_day(left) && is_time(right) {
             let hint = "compare the date of the time: `date.of(time)`, from `std.date`";
             return self.reject(self.mismatch(left.ty, right.ty, right.span).hint(hint));
@@ -63,7 +59,7 @@ impl Checker<'_> {
     /// The hint for a date at `span` that lacks its quotes, or stands where a time is expected.
     pub(super) fn how_to_write_date(&self, expected: TypeId, span: Span) -> Option<Hint> {
         let code = self.source.slice(span);
-        if self.is_date(expected) && parse(code).is_some() {
+        if self.names.is_date(expected) && parse(code).is_some() {
             let quoted = format!("\"{code}\"");
             return Some(Hint::replacing(
                 format!("put the date in quotes: `{quoted}`"),
@@ -88,15 +84,6 @@ impl Checker<'_> {
         })
     }
 
-    /// The name of the function of `std.date` that an expression calls.
-    pub(super) fn date_call(&self, value: &Expr) -> Option<&str> {
-        let ExprKind::Call(function, _) = value.kind else {
-            return None;
-        };
-        let row = &self.names.functions[self.functions.instances[function.0].declared];
-        (row.module == DATE).then_some(&row.declared.name.text)
-    }
-
     pub(super) fn date_difference(&mut self, left: Expr, right: Expr, span: Span) -> Option<Expr> {
         let given = vec![Given::Value(left), Given::Value(right)];
         self.library_value(DATE, "_difference", given, span)
@@ -114,19 +101,9 @@ fn parse(text: &str) -> Option<[i64; 3]> {
         part.parse::<i64>().ok()
     });
     let date = [year?, month?, day?];
-    (parts.next().is_none() && exists(date)).then_some(date)
+    (parts.next().is_none() && date_exists(date)).then_some(date)
 }
 
 fn is_quoted_date(code: &str) -> bool {
     code.starts_with('"') && parse(code.trim_matches('"')).is_some()
-}
-
-pub(super) fn exists([year, month, day]: [i64; 3]) -> bool {
-    let is_leap = year % 4 == 0 && (year % 100 != 0 || year % 400 == 0);
-    let days = match month {
-        2 => 28 + i64::from(is_leap),
-        4 | 6 | 9 | 11 => 30,
-        _ => 31,
-    };
-    (1..=9999).contains(&year) && (1..=12).contains(&month) && (1..=days).contains(&day)
 }

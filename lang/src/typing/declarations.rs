@@ -6,16 +6,34 @@ use pasc_vm::Value;
 use pasc_vm::types::{Field, Type, TypeId, TypeTable};
 
 use super::checker::{Checker, all};
-use super::field_marks::field_marks;
-use super::scope::{Region, Scope};
+use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::{Annotated, Note};
 use crate::typed::constant::{Constant, evaluate};
+use crate::typed::draft::Draft;
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
-    pub(super) fn program(&mut self) -> Option<Module> {
+    /// Types the whole program. The draft is there if the program has no type errors.
+    pub(crate) fn program(&mut self) -> (Annotated, Option<Draft>) {
+        let mut functions = None;
+        let draft = self.draft(&mut functions);
+        self.begin_scope(Region::Constant);
+        let annotated = Annotated {
+            bodies: std::mem::take(&mut self.bodies),
+            instances: self.functions.instances.clone(),
+            functions,
+            prebuilt: std::mem::take(&mut self.prebuilt).constants,
+            used_functions: std::mem::take(&mut self.functions.used),
+            used_constants: std::mem::take(&mut self.functions.used_constants),
+        };
+        (annotated, draft)
+    }
+
+    /// Sets `functions` even if there are errors elsewhere.
+    fn draft(&mut self, functions: &mut Option<Vec<Function>>) -> Option<Draft> {
         self.constants();
         let mailboxes = self.mailboxes();
         let params = self.params();
@@ -25,7 +43,10 @@ impl<'a> Checker<'a> {
         let defaults = self.all_defaults();
         let handlers = self.handlers();
         let (invariants, tests) = self.invariants_and_tests();
-        let functions = self.functions();
+        *functions = self.functions();
+        let are_calls_valid = functions
+            .as_ref()
+            .is_some_and(|functions| self.judge_calls(functions));
         let messages: Vec<Option<Message>> = self
             .names
             .messages
@@ -41,8 +62,7 @@ impl<'a> Checker<'a> {
         let params_record = self.record("params", params.iter().map(|p| (&p.name, p.ty)))?;
         let state_record = self.record("state", state.iter().map(|v| (&v.name, v.ty)))?;
         let marks = self.marks(mailboxes);
-        self.unused_declarations();
-        let mut module = Module {
+        let module = Module {
             params_record,
             params,
             state_record,
@@ -52,8 +72,8 @@ impl<'a> Checker<'a> {
             defaults,
             dropped,
             handlers: Vec::new(),
-            functions: functions?,
-            packings: std::mem::take(&mut self.names.packed.list),
+            functions: Vec::new(),
+            packings: Vec::new(),
             invariants: all(invariants)?,
             tests: all(tests)?,
             probes: std::mem::take(&mut self.tests.probes),
@@ -61,15 +81,11 @@ impl<'a> Checker<'a> {
             probe_messages: std::mem::take(&mut self.tests.messages),
             types: TypeTable::default(),
         };
-        self.add_handlers(handlers?, &mut module)?;
-        self.warn_of_lost_letters(&module, &marks);
-        module.dropped.extend(field_marks(&module, self.types()));
-        self.watch_parts(&mut module)?;
-        self.add_prebuilt(&mut module)?;
-        module.types = std::mem::take(&mut self.names.types);
-        keys::name_repeated_keys(&mut module, self.names.basic.int);
-        super::stored_back::read_from_places(&mut module);
-        Some(module)
+        are_calls_valid.then_some(Draft {
+            module,
+            handlers: handlers?,
+            marks,
+        })
     }
 
     /// The invariants of all files, and the tests of the main file.
@@ -147,10 +163,16 @@ impl<'a> Checker<'a> {
         let (reported, used_bytes) = (self.names.diagnostics.len(), self.used_bytes);
         let value = self.in_module(module, |checker| match declared.ty.form {
             ast::TypeForm::Inferred => {
-                checker.scope = Scope::new(Region::Constant);
+                checker.begin_scope(Region::Constant);
                 let value = checker.expr(value, None)?;
                 checker.names.constants[index].ty = Some(value.ty);
-                checker.note_constant(index, &value);
+                if value.ty == checker.names.basic.int {
+                    // Unlike other notes, this one matters in the standard library too.
+                    checker
+                        .scope
+                        .notes
+                        .push(Note::Constant(index, value.clone()));
+                }
                 checker.evaluated(&value)
             }
             _ => checker.constant(value, ty),
@@ -207,7 +229,7 @@ impl<'a> Checker<'a> {
         let name = variable.name.text.clone();
         let initial = match &variable.value {
             Some(value) => {
-                self.scope = Scope::new(Region::Initial);
+                self.begin_scope(Region::Initial);
                 let value = self.maybe_of(value, ty);
                 Some(Probe {
                     title: name.clone(),
@@ -267,7 +289,7 @@ impl<'a> Checker<'a> {
     }
 
     fn invariant(&mut self, invariant: &ast::Invariant) -> Option<Probe> {
-        self.scope = Scope::new(Region::Observer);
+        self.begin_scope(Region::Observer);
         let block = self.value_block(&invariant.body, Some(self.names.basic.bool));
         let body = self.finish(block, invariant.body.span)?;
         Some(Probe {
@@ -278,7 +300,7 @@ impl<'a> Checker<'a> {
 
     /// The value of a constant expression.
     pub(super) fn constant(&mut self, value: &ast::Expr, ty: Option<TypeId>) -> Option<Value> {
-        self.scope = Scope::new(Region::Constant);
+        self.begin_scope(Region::Constant);
         let value = self.maybe_of(value, ty)?;
         self.evaluated(&value)
     }
@@ -287,40 +309,6 @@ impl<'a> Checker<'a> {
         match evaluate(value, &self.names.types) {
             Ok(value) => Some(value),
             Err(diagnostic) => self.reject(diagnostic),
-        }
-    }
-
-    /// Warns of functions and constants that are of no use. A file without handlers may serve other programs too.
-    fn unused_declarations(&mut self) {
-        if self.names.diagnostics.iter().any(Diagnostic::is_error) {
-            return;
-        }
-        let modules = self.names.modules.iter();
-        let modules = modules.filter(|module| !module.is_library && module.has_handlers());
-        let modules: Vec<&str> = modules.map(|module| module.name).collect();
-        let functions = self.names.functions.values().enumerate();
-        let functions = functions
-            .filter(|(index, row)| {
-                modules.contains(&row.module) && !self.functions.used.contains(index)
-            })
-            .map(|(_, row)| &row.declared.name);
-        let constants = self.names.constants.values().enumerate();
-        let constants = constants
-            .filter(|(index, row)| {
-                modules.contains(&row.module) && !self.functions.used_constants.contains(index)
-            })
-            .map(|(_, row)| &row.declared.name);
-        let unused: Vec<ast::Name> = functions
-            .chain(constants)
-            .filter(|name| !name.text.starts_with('_'))
-            .cloned()
-            .collect();
-        for name in unused {
-            let message = format!("`{}` is never used", name.text);
-            self.report(
-                Diagnostic::new(&codes::UNUSED_DECLARATION, name.span, message)
-                    .hint("remove it, or start its name with `_` to keep it"),
-            );
         }
     }
 }

@@ -6,71 +6,8 @@ use super::checker::Checker;
 use super::pattern::lets;
 use super::scope::Region;
 use crate::source::Span;
-use crate::typed::walk::{self, Visitor};
+use crate::typed::behaviour::{has_effects, jumps, keys_of};
 use crate::typed::*;
-
-/// Finds out what an expression does besides computing a value.
-#[derive(Default)]
-struct Behaviour {
-    callees: Vec<FunctionId>,
-    /// It changes a place, or has a statement that does more than declare a variable.
-    acts: bool,
-    /// It has a `break` or `continue`.
-    jumps: bool,
-}
-
-impl Behaviour {
-    fn of(expr: &Expr) -> Behaviour {
-        let mut behaviour = Behaviour::default();
-        walk::expr(&mut behaviour, expr);
-        behaviour
-    }
-}
-
-impl Visitor for Behaviour {
-    fn statement(&mut self, statement: &Statement) {
-        self.acts |= !matches!(statement.kind, StatementKind::Let { .. });
-        self.jumps |= matches!(
-            statement.kind,
-            StatementKind::Break | StatementKind::Continue
-        );
-    }
-
-    fn call(&mut self, function: FunctionId) {
-        self.callees.push(function);
-    }
-
-    fn place(&mut self, _: &Place) {
-        self.acts = true;
-    }
-}
-
-/// Whether an expression may change a variable, leave its statement, or call a function that `acts`.
-pub(super) fn has_effects(expr: &Expr, acts: impl Fn(FunctionId) -> bool) -> bool {
-    let behaviour = Behaviour::of(expr);
-    behaviour.acts || behaviour.callees.into_iter().any(acts)
-}
-
-/// Whether an expression has a `break` or `continue`.
-pub(super) fn jumps(expr: &Expr) -> bool {
-    Behaviour::of(expr).jumps
-}
-
-/// The keys on the way to a part of a variable, from left to right; `None` for any other expression.
-pub(super) fn keys_of(part: &mut Expr) -> Option<Vec<&mut Expr>> {
-    match &mut part.kind {
-        ExprKind::Local(_) | ExprKind::State(_) | ExprKind::Param(_) | ExprKind::Prebuilt(..) => {
-            Some(Vec::new())
-        }
-        ExprKind::Field(base, _) => keys_of(base),
-        ExprKind::Index(base, key) => {
-            let mut keys = keys_of(base)?;
-            keys.push(key);
-            Some(keys)
-        }
-        _ => None,
-    }
-}
 
 /// What can be told of when an expression is computed.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]

@@ -88,7 +88,7 @@ impl Checker<'_> {
             ast::ExprKind::Text(text) if hint == Some(basic.address) => {
                 return self.address(text, span);
             }
-            ast::ExprKind::Text(text) if hint.is_some_and(|ty| self.is_date(ty)) => {
+            ast::ExprKind::Text(text) if hint.is_some_and(|ty| self.names.is_date(ty)) => {
                 return self.date_literal(text, span);
             }
             ast::ExprKind::Text(text) => (ExprKind::Blob(text.clone().into_bytes()), basic.text),
@@ -319,7 +319,7 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<Expr> {
         let int = self.names.basic.int;
-        let hint = hint.filter(|ty| *ty != self.names.basic.address && !self.is_date(*ty));
+        let hint = hint.filter(|ty| *ty != self.names.basic.address && !self.names.is_date(*ty));
         let base = self.expr(base, hint);
         let from = match from {
             Some(from) => self.expr_of(from, int),

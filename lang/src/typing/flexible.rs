@@ -5,12 +5,12 @@
 
 use pasc_vm::types::TypeId;
 
-use super::alias::has_alias;
 use super::block::leaves;
 use super::call::mentions;
 use super::checker::Checker;
 use super::instances::is_function;
 use super::pattern::Taken;
+use super::pattern::has_alias;
 use super::scope::Outcome;
 use super::sketch::{Form, Sketch};
 use crate::source::Span;
@@ -197,7 +197,7 @@ impl<'a> Checker<'a> {
         let (locals, calls, unstable) =
             (scope.locals.len(), scope.calls.len(), scope.unstable.len());
         let (reported, instances) = (self.names.diagnostics.len(), self.functions.instances.len());
-        let (dropped, debugged) = (scope.dropped.len(), scope.debugged.len());
+        let notes = scope.notes.len();
         let (used_bytes, watch) = (self.used_bytes, self.watch.take());
         let rejected = std::mem::take(&mut self.scope.rejected);
         let sketch = self.scoped(check);
@@ -209,8 +209,7 @@ impl<'a> Checker<'a> {
         }
         self.scope.remains = None;
         self.scope.calls.truncate(calls);
-        self.scope.dropped.truncate(dropped);
-        self.scope.debugged.truncate(debugged);
+        self.scope.notes.truncate(notes);
         self.scope.unstable.truncate(unstable);
         if self.functions.instances.len() > instances {
             self.functions.instances.truncate(instances);
@@ -273,7 +272,9 @@ impl<'a> Checker<'a> {
                 self.checked_sketch(expr)
             }
             ExprKind::Binary(_, left, right) => match self.common_sketch([&**left, &**right]) {
-                Sketch::Known(ty) if self.is_date(ty) => Sketch::Known(self.names.basic.duration),
+                Sketch::Known(ty) if self.names.is_date(ty) => {
+                    Sketch::Known(self.names.basic.duration)
+                }
                 common => common,
             },
             ExprKind::ListComprehension(item, clause) => {
@@ -465,7 +466,7 @@ impl<'a> Checker<'a> {
         }
         let form = self.sketch(base).form()?.clone();
         let result = Sketch::from(hint);
-        let found = Sketch::from(hint.and_then(|ty| self.option_value(ty)));
+        let found = Sketch::from(hint.and_then(|ty| self.names.option_value(ty)));
         let element = Sketch::from(self.hinted_element(hint));
         let context = match (form, method, arguments) {
             (List, "contains" | "count" | "index_of", [item]) => List.with([self.sketch(item)]),

@@ -7,19 +7,17 @@
 use pasc_vm::types::{Field, Type, TypeId};
 
 use super::checker::{Checker, all};
-use super::instances::{Instance, Signature, is_function};
-use super::scope::{Region, Scope};
+use super::instances::is_function;
+use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{FunctionName, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::{Instance, Signature};
 use crate::typed::*;
 
-/// How many functions a program may come to, those for each set of types counted apart.
-pub(super) const MAX_FUNCTIONS: usize = 4000;
-
 impl<'a> Checker<'a> {
-    /// Checks the bodies of all functions, then all calls.
+    /// Checks the bodies of all functions, and infers their effects.
     pub(super) fn functions(&mut self) -> Option<Vec<Function>> {
         for index in 0..self.names.functions.len() {
             let FunctionName { declared, module } = self.names.functions[index];
@@ -48,13 +46,9 @@ impl<'a> Checker<'a> {
                 self.functions.used.insert(callee.declared);
             }
         }
-        let mut functions = all(functions);
-        if let Some(functions) = &mut functions {
-            self.settle_effects(functions);
-        }
-        self.check_flows(functions.as_deref());
-        let functions = functions?;
-        self.judge_calls(&functions).then_some(functions)
+        let mut functions = all(functions)?;
+        self.settle_effects(&mut functions);
+        Some(functions)
     }
 
     /// Checks a generic function once for types of which nothing is known but what it asks for. What it
@@ -102,7 +96,7 @@ impl<'a> Checker<'a> {
             types.push(ty);
         }
         let (instances, calls) = (self.functions.instances.len(), self.functions.calls.len());
-        let (known, bodies) = (self.functions.known.clone(), self.functions.bodies.len());
+        let (known, bodies) = (self.functions.known.clone(), self.bodies.len());
         if let Some(asked) = self.asked(declared, &types) {
             let passed = asked
                 .into_iter()
@@ -118,9 +112,11 @@ impl<'a> Checker<'a> {
                 self.functions.used.insert(callee);
             }
         }
+        for body in &mut self.bodies[bodies..] {
+            body.trial_instances = Some(self.functions.instances.clone());
+        }
         self.functions.instances.truncate(instances);
         self.functions.calls.truncate(calls);
-        self.functions.bodies.truncate(bodies);
         self.functions.known = known;
         self.functions.without_equality.clear();
     }
@@ -253,7 +249,7 @@ impl<'a> Checker<'a> {
         passed: &[FunctionId],
         name: String,
     ) -> Option<Function> {
-        self.scope = Scope::new(if declared.is_proc {
+        self.begin_scope(if declared.is_proc {
             Region::Procedure
         } else {
             Region::Pure

@@ -8,12 +8,13 @@ use pasc_vm::types::TypeId;
 
 use super::call::{Called, Given};
 use super::checker::{Checker, all};
-use super::instances::{Signature, is_function};
+use super::instances::is_function;
 use super::scope::{Passed, Region};
 use crate::diagnostics::{Diagnostic, codes, phrases};
 use crate::source::Span;
 use crate::syntax::ast::{self, TypeForm};
 use crate::typed::FunctionId;
+use crate::typed::annotated::Signature;
 
 /// A function as an argument names it.
 enum Named {

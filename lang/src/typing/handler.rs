@@ -2,19 +2,18 @@
 
 use std::collections::BTreeMap;
 
-use pasc_vm::Value;
 use pasc_vm::program::{MessageId, TimerId};
 use pasc_vm::types::{Field, Type, TypeId};
 
 use super::checker::{Checker, all};
-use super::combined_handlers::{Checked, keyword};
-use super::scope::{Region, Scope};
+use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::declared_twice;
 use crate::resolve::unqualified;
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::constant::evaluate;
+use crate::typed::annotated::Note;
+use crate::typed::draft::{Checked, Startup};
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
@@ -165,20 +164,16 @@ impl<'a> Checker<'a> {
         let message = self.message(name);
         let record = message.and_then(|message| message.1);
         let guard = handler.guard.as_ref().map(|guard| {
-            self.scope = Scope::new(Region::Guard);
+            self.begin_scope(Region::Guard);
             self.bind(handler.binding.as_ref(), record);
             let bool = self.names.basic.bool;
             let value = self.expr_of(guard, bool);
-            if let Some(value) = &value
-                && matches!(evaluate(value, self.types()), Ok(Value::Bool(false)))
-            {
-                let message = "this guard is always false, so the handler never runs";
-                let code = &codes::GUARD_NEVER_HOLDS;
-                self.report(Diagnostic::new(code, guard.span, message));
+            if let Some(value) = &value {
+                self.note(Note::Guard(value.clone(), guard.span));
             }
             self.finish_value(value)
         });
-        self.scope = Scope::new(Region::Handler);
+        self.begin_scope(Region::Handler);
         let binding = self.bind(handler.binding.as_ref(), record);
         let block = self.block(&handler.body);
         let body = self.finish(block, span);
@@ -223,7 +218,7 @@ impl<'a> Checker<'a> {
             self.report(Diagnostic::new(&codes::WRONG_COUNT, binding.span, message).hint(hint));
         }
         self.no_guard(handler, "a timer handler");
-        self.scope = Scope::new(Region::Alone);
+        self.begin_scope(Region::Alone);
         let binding = self.bind(handler.binding.as_ref(), key);
         let block = self.block(&handler.body);
         let body = self.finish(block, span);
@@ -250,7 +245,7 @@ impl<'a> Checker<'a> {
             self.report(Diagnostic::new(&codes::WRONG_COUNT, binding.span, message));
         }
         self.no_guard(handler, &title);
-        self.scope = Scope::new(Region::Alone);
+        self.begin_scope(Region::Alone);
         self.bind(handler.binding.as_ref(), None);
         let block = self.block(&handler.body);
         let checked = self.finish_startup(event, None, block, span);
@@ -372,11 +367,44 @@ impl<'a> Checker<'a> {
             let hint = "declare a record whose fields are variables of the earlier version";
             return self.reject(Diagnostic::new(&codes::MISMATCH, span, message).hint(hint));
         }
-        self.scope = Scope::new(Region::Upgrade);
+        self.begin_scope(Region::Upgrade);
         let record = ty.and_then(|(ty, _)| ty);
         let binding = self.bind(binding, record);
         let block = self.block(body);
         let checked = self.finish_startup(Event::Upgrade, binding.zip(record), block, span);
         checked.filter(|_| ty.is_none() || record.is_some())
+    }
+
+    /// Ends the current scope with the body of `on start`, `on end` or `on upgrade`.
+    fn finish_startup(
+        &mut self,
+        event: Event,
+        binding: Option<(LocalId, TypeId)>,
+        block: Option<Block>,
+        span: Span,
+    ) -> Option<Checked> {
+        let effects = self.scope.effects.clone();
+        let callees = self.scope.calls.iter().map(|call| call.callee).collect();
+        let handler = Handler {
+            name: keyword(event).to_string(),
+            event,
+            binding,
+            guard: None,
+            body: self.finish(block, span)?,
+        };
+        Some(Checked::Startup(Startup {
+            handler,
+            effects,
+            callees,
+        }))
+    }
+}
+
+/// The word after `on`.
+fn keyword(event: Event) -> &'static str {
+    match event {
+        Event::Start => "start",
+        Event::End => "end",
+        _ => "upgrade",
     }
 }

@@ -4,15 +4,16 @@
 
 use pasc_vm::types::Type;
 
-use super::alias::{Alias, Step, has_alias};
 use super::call::Given;
 use super::checker::Checker;
 use super::method_table::Receiver;
+use super::pattern::has_alias;
 use super::pattern::lets;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::alias::{Alias, Step};
 use crate::typed::*;
 
 impl Checker<'_> {

@@ -6,8 +6,7 @@
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
-use super::scope::{Region, Scope};
-use crate::diagnostics::{Diagnostic, Finding};
+use super::scope::Region;
 use crate::resolve::{Files, Names, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -73,33 +72,13 @@ pub(crate) fn inspect<T>(
                 length: u32::MAX,
                 found: Found::default(),
             });
-            if let Some(checked) = checker.program() {
-                checker.names.types = checked.types;
-                checker.names.packed.list = checked.packings;
-            }
+            checker.program();
             let found = checker.watch.take().map(|watch| watch.found);
             query(&mut Inspector {
                 module: checker.names.module(module).name,
                 found: found.unwrap_or_default(),
                 checker,
             })
-        },
-    )
-}
-
-/// The diagnostics of a program, including those in the functions and tests of modules that it never runs.
-pub(crate) fn check_every_module(files: &Files) -> Vec<Diagnostic> {
-    check_with_edits(files).0
-}
-
-/// The same, and those of them that have an edit.
-pub(crate) fn check_with_edits(files: &Files) -> (Vec<Diagnostic>, Vec<Finding>) {
-    super::with_checker(
-        files,
-        |it| !it.is_library,
-        |mut checker| {
-            checker.program();
-            (checker.names.diagnostics, checker.names.fixable)
         },
     )
 }
@@ -187,7 +166,7 @@ impl<'a> Inspector<'a> {
     /// The type that an expression has at the cursor.
     pub(crate) fn type_of(&mut self, expr: &ast::Expr, hint: Option<TypeId>) -> Option<TypeId> {
         let checker = &mut self.checker;
-        checker.scope = Scope::new(Region::Procedure);
+        checker.begin_scope(Region::Procedure);
         checker
             .names
             .type_arguments

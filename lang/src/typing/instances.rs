@@ -6,32 +6,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::TypeId;
 
-use super::bodies::BodyFlow;
-use super::lost_fractions::Quotients;
 use super::scope::CallSite;
-use super::watched::Findings;
 use crate::syntax::ast::{self, TypeForm};
 use crate::typed::FunctionId;
-
-/// The types of a function's parameters, without those that stand for functions, and of its value.
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub(super) struct Signature {
-    pub(super) parameters: Vec<(TypeId, bool)>,
-    pub(super) result: Option<TypeId>,
-}
-
-/// A function for certain types and with certain functions, whose body waits.
-#[derive(Debug)]
-pub(super) struct Instance {
-    /// Which of the declared functions it is.
-    pub(super) declared: usize,
-    pub(super) types: Vec<TypeId>,
-    /// The functions that it is given.
-    pub(super) passed: Vec<FunctionId>,
-    pub(super) signature: Option<Signature>,
-    /// It is a `proc`, or was given one.
-    pub(super) acts: bool,
-}
+use crate::typed::annotated::Instance;
 
 /// The functions that are called, and where.
 #[derive(Default, Debug)]
@@ -39,12 +17,6 @@ pub(super) struct Functions {
     pub(super) instances: Vec<Instance>,
     pub(super) known: BTreeMap<(usize, Vec<TypeId>, Vec<FunctionId>), FunctionId>,
     pub(super) calls: Vec<CallSite>,
-    /// The bodies that were checked so far.
-    pub(super) bodies: Vec<BodyFlow>,
-    pub(super) watched: Findings,
-    pub(super) quotients: Quotients,
-    /// The types of which the program tests two variables or fields for equality.
-    pub(super) compared_types: BTreeSet<TypeId>,
     /// The function whose body is being checked.
     pub(super) current: Option<FunctionId>,
     /// The module whose code is being checked; empty for the program itself.

@@ -6,11 +6,12 @@ use pasc_vm::natives::Native;
 use pasc_vm::program::debugging::Site;
 
 use super::checker::Checker;
-use super::dropped_values::Actions;
 use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::Note;
+use crate::typed::behaviour::Actions;
 use crate::typed::*;
 
 pub(super) const DEBUG: &str = "debug";
@@ -26,15 +27,6 @@ pub struct Extras {
     pub sides: bool,
     /// The tests of the test files that the main file uses; see [`crate::testing::Joint`].
     pub joint: bool,
-}
-
-pub(super) fn has_effect(span: Span) -> Diagnostic {
-    Diagnostic::new(
-        &codes::NO_EFFECTS,
-        span,
-        "the value of `debug` cannot have side effects",
-    )
-    .hint("servers skip `debug`, so compute the value in a `let` before it")
 }
 
 impl Checker<'_> {
@@ -93,9 +85,7 @@ impl Checker<'_> {
             let value = self.expr(written, None);
             (self.scope.loops, self.scope.attempts) = outer;
             let value = value?;
-            self.scope
-                .debugged
-                .push((written.span, Actions::of(&value)));
+            self.note(Note::Debugged(written.span, Actions::of(&value)));
             if self.extras.debug && self.scope.region != Region::Constant {
                 let (place, text) = (self.line_of(span), self.source.slice(written.span));
                 let label = match written.kind {

@@ -3,10 +3,10 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::alias::has_alias;
 use super::call::Given;
 use super::checker::{Checker, all};
 use super::nested_loops::{Collected, Loops};
+use super::pattern::has_alias;
 use super::pattern::{Part, Taken, lets};
 use super::sketch::Form;
 use crate::diagnostics::{Diagnostic, codes};

@@ -5,13 +5,13 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
-use super::evaluation_order::jumps;
 use super::pattern::lets;
 use crate::aliases::has_containers;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::behaviour::jumps;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -186,7 +186,7 @@ impl Checker<'_> {
         };
         Some((
             part(0, self.names.basic.bool),
-            part(1, self.option_value(ty)?),
+            part(1, self.names.option_value(ty)?),
         ))
     }
 
@@ -204,7 +204,7 @@ impl Checker<'_> {
             let (is_some, content) = checker.option_parts(local, ty, span)?;
             let item = checker.lambda_parameter(parameter, content.ty)?;
             let value =
-                checker.expr_expecting(body, hint.and_then(|ty| checker.option_value(ty)))?;
+                checker.expr_expecting(body, hint.and_then(|ty| checker.names.option_value(ty)))?;
             let ty = checker.option_of(value.ty, span)?;
             let mapped = Block::with_value(
                 lets(vec![(item, content)]).collect(),

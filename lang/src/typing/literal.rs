@@ -9,6 +9,7 @@ use crate::diagnostics::{Diagnostic, codes, phrases};
 use crate::resolve::{MessageName, unqualified};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::Note;
 use crate::typed::*;
 
 impl<'a> Checker<'a> {
@@ -89,7 +90,7 @@ impl<'a> Checker<'a> {
         self.all_given(&literal.name, record, &mut fields)?;
         let fields: Option<Vec<Expr>> = fields.into_iter().collect();
         let fields = fields?;
-        self.warn_of_impossible_date(record, &fields, literal.span);
+        self.note_date(record, &fields, literal.span);
         let value = Expr::new(ExprKind::Record(fields), record, literal.span);
         Some(value.after(before, literal.span))
     }
@@ -123,13 +124,6 @@ impl<'a> Checker<'a> {
         })
     }
 
-    /// The message whose type this is.
-    pub(super) fn message_of(&self, record: TypeId) -> Option<MessageId> {
-        let mut messages = self.names.messages.values();
-        let message = messages.find(|message| message.record == Some(record))?;
-        Some(message.id)
-    }
-
     /// The message that `send`, `broadcast` or `reply` sends.
     pub(super) fn sent_message(&mut self, message: &ast::Expr) -> Option<MessageLiteral> {
         if let ast::ExprKind::Literal(literal) = &message.kind {
@@ -137,7 +131,7 @@ impl<'a> Checker<'a> {
         }
         let value = self.expr(message, None)?;
         let (record, span) = (value.ty, value.span);
-        let Some(message) = self.message_of(record) else {
+        let Some(message) = self.names.message_of(record) else {
             let message = format!("expected a message, found `{}`", self.type_name(record));
             return self.reject(Diagnostic::new(&codes::MISMATCH, span, message));
         };
@@ -181,7 +175,7 @@ impl<'a> Checker<'a> {
             let kept = checker.parts_of(&part, record, span);
             let values = values.into_iter().zip(kept);
             let values: Vec<Expr> = values.filter_map(|(value, kept)| value.or(kept)).collect();
-            checker.warn_of_impossible_date(record, &values, span);
+            checker.note_date(record, &values, span);
             let mut before: Vec<Statement> = lets(bound.into_iter().collect()).collect();
             before.extend(given);
             let value = Expr::new(ExprKind::Record(values), record, span);
@@ -307,7 +301,9 @@ impl<'a> Checker<'a> {
             );
         };
         let ty = self.map_of(key, value, hint, span)?;
-        self.warn_of_repeated_keys(&typed);
+        self.note(Note::Keys(
+            typed.iter().map(|(key, _)| key.clone()).collect(),
+        ));
         Some(Expr::new(ExprKind::Map(typed), ty, span))
     }
 
@@ -394,7 +390,7 @@ impl<'a> Checker<'a> {
                 self.types().get(ty)
         {
             let message = phrases::wrong_type(self.type_name(ty), "an empty list");
-            let hint = match self.option_value(ty) {
+            let hint = match self.names.option_value(ty) {
                 Some(_) => "write `none`",
                 None => "write `{}` for an empty map",
             };

@@ -6,12 +6,12 @@ use pasc_vm::types::{Type, TypeId};
 use super::call::{Given, count_error};
 use super::checker::Checker;
 use super::entry::after;
-use super::lost_fractions::Target;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
 use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::Target;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -87,7 +87,7 @@ impl Checker<'_> {
         }
         let is_call = matches!(base.kind, ast::ExprKind::Method(..));
         if name.text == "floor" {
-            self.functions.quotients.floored = Some(base.span);
+            self.scope.floored = Some(base.span);
         }
         let base_hint = self.receiver_type(base, &name.text, arguments, hint);
         let base = self.expr(base, base_hint)?;
@@ -485,7 +485,7 @@ impl Checker<'_> {
             .into()
         });
         let hint = match call {
-            None if self.is_date(ty) => self.how_to_call_on_date(&name.text),
+            None if self.names.is_date(ty) => self.how_to_call_on_date(&name.text),
             call => call,
         };
         let hint = hint.or_else(|| self.names.near(name, known));

@@ -1,17 +1,13 @@
-//! Migrations. Each becomes a function, and one handler calls those that its message says are due; see
-//! [`pasc_vm::program::migrations`].
+//! Migrations, and the settings of tests that start before one.
 
 use pasc_vm::Value;
-use pasc_vm::program::migrations::MIGRATIONS;
-use pasc_vm::types::{Field, Type, TypeId};
 
 use super::checker::Checker;
-use super::combined_handlers::{Checked, Migration, OLD, combined};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::testing::FROM_MIGRATION;
-use crate::typed::*;
+use crate::typed::draft::{Checked, Migration};
 
 const LAST_NUMBER: u64 = 9_999;
 
@@ -44,145 +40,6 @@ impl<'a> Checker<'a> {
             let message = "`on upgrade` runs whenever the variables change, so it can run twice or not at all";
             let hint = "a migration runs exactly once: `migration 1 NAME { … }`. If this handler has already run, delete it instead";
             self.report(Diagnostic::new(&codes::UPGRADE_HANDLER, span, message).hint(hint));
-        }
-    }
-
-    pub(super) fn add_migrations(
-        &mut self,
-        mut steps: Vec<Migration>,
-        module: &mut Module,
-    ) -> Option<()> {
-        steps.sort_by_key(|it| it.number);
-        if let Some([first, second]) = steps
-            .array_windows()
-            .find(|[a, b]| a.number == b.number && a.number > 0)
-        {
-            let message = format!("two migrations have the number {}", first.number);
-            return self.reject(
-                Diagnostic::new(&codes::DECLARED_TWICE, second.head, message)
-                    .label(first.head, "the other one"),
-            );
-        }
-        let (span, bool, mut fields, mut calls) = (
-            steps.last()?.head,
-            self.names.basic.bool,
-            Vec::new(),
-            Vec::new(),
-        );
-        for Migration {
-            number,
-            name,
-            head,
-            body,
-        } in steps
-        {
-            let mut ty = bool;
-            if let Some(body) = body {
-                let function = Function {
-                    name: name.clone(),
-                    ..body.into_function(&module.functions)
-                };
-                let takes = function.parameters.first().map(|it| it.ty);
-                if let Some(record) = takes.filter(|_| number > 0) {
-                    self.check_taken(record, &function, head, module);
-                }
-                let parts = ["runs", "old"]
-                    .into_iter()
-                    .zip([bool].into_iter().chain(takes));
-                let parts = parts
-                    .map(|(name, ty)| Field {
-                        name: name.to_owned(),
-                        ty,
-                    })
-                    .collect();
-                ty = self.names.intern(
-                    Type::Record {
-                        name: "step".to_owned(),
-                        fields: parts,
-                    },
-                    head,
-                )?;
-                calls.push((
-                    fields.len(),
-                    ty,
-                    takes,
-                    FunctionId(module.functions.len()),
-                    head,
-                ));
-                module.functions.push(function);
-            }
-            fields.push(Field { name, ty });
-        }
-        let record = self.names.intern(
-            Type::Record {
-                name: MIGRATIONS.to_owned(),
-                fields,
-            },
-            span,
-        )?;
-        let statements = calls
-            .into_iter()
-            .map(|(index, step, takes, function, span)| {
-                let field = |base: Expr, index, ty| {
-                    Expr::new(ExprKind::Field(base.into(), index), ty, span)
-                };
-                let part =
-                    |part, ty| field(field(Expr::local(OLD, record, span), index, step), part, ty);
-                let kind = StatementKind::Call(
-                    function,
-                    Vec::from_iter(takes.map(|ty| Argument::Value(part(1, ty)))),
-                );
-                let arms = vec![Arm::new(
-                    part(0, bool),
-                    Block::new(vec![Statement { kind, span }]),
-                )];
-                Statement {
-                    kind: StatementKind::If {
-                        arms,
-                        otherwise: None,
-                    },
-                    span,
-                }
-            });
-        module.handlers.push(combined(
-            MIGRATIONS.to_owned(),
-            Event::Upgrade,
-            Some(record),
-            statements.collect(),
-            span,
-        ));
-        Some(())
-    }
-
-    /// What a migration takes is gone afterwards, so the program must say what becomes of it.
-    fn check_taken(&mut self, record: TypeId, function: &Function, head: Span, module: &Module) {
-        for Field { name, .. } in self.types().fields(record).to_vec() {
-            let names = [name.clone(), format!("timer {name}")];
-            let (message, hint) = match names
-                .iter()
-                .find_map(|name| module.state.iter().position(|it| it.name == *name))
-            {
-                Some(index) if function.effects.writes.contains(&StateId(index)) => continue,
-                _ if names.iter().any(|it| module.dropped.contains(it)) => continue,
-                Some(_) => (
-                    "never assigns it, so its data would be lost",
-                    format!(
-                        "assign `{name}`; to only read it, use it directly and remove it from the record"
-                    ),
-                ),
-                None => (
-                    "the program neither has nor drops it",
-                    format!("write `drop {name}`"),
-                ),
-            };
-            self.report(
-                Diagnostic::new(
-                    &codes::BAD_MIGRATION,
-                    head,
-                    format!("this migration takes `{name}`, but {message}"),
-                )
-                .hint(hint),
-            );
         }
     }
 

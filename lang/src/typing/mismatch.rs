@@ -93,7 +93,8 @@ impl Checker<'_> {
         let basic = self.names.basic;
         let is_left_wrong = self.has_fractions(right.ty)
             && [basic.int, basic.float].contains(&left.ty)
-            || self.is_date(right.ty) && self.how_to_write_date(right.ty, left.span).is_some();
+            || self.names.is_date(right.ty)
+                && self.how_to_write_date(right.ty, left.span).is_some();
         let (wrong, other) = if is_left_wrong {
             (left, right)
         } else {
@@ -227,13 +228,13 @@ impl Checker<'_> {
     /// How a value of one type becomes one of the type that is expected.
     fn conversion(&self, expected: TypeId, found: TypeId) -> Option<String> {
         let basic = self.names.basic;
-        if self.option_value(expected) == Some(found) {
+        if self.names.option_value(expected) == Some(found) {
             return Some("wrap it: `some(…)`".to_string());
         }
-        if self.option_value(found) == Some(expected) {
+        if self.names.option_value(found) == Some(expected) {
             return Some("unwrap it with `if let some(x) = …` or `.get_or(…)`".to_string());
         }
-        if expected == basic.address && self.message_of(found).is_some() {
+        if expected == basic.address && self.names.message_of(found).is_some() {
             return Some("the receiver comes first: `send address, Message { … }`".to_string());
         }
         let hint = match (self.types().get(expected), self.types().get(found)) {
@@ -259,11 +260,11 @@ impl Checker<'_> {
             (_, Some(Type::Text)) if self.is_decimal(expected) => {
                 "write the number without quotes, or read a text with `decimal.parse(t)`"
             }
-            (_, Some(Type::Text)) if self.is_date(expected) => {
+            (_, Some(Type::Text)) if self.names.is_date(expected) => {
                 "read it with `date.parse(t)`, which returns an option, or declare the variable or field as a `Date`"
             }
-            (_, Some(Type::Duration | Type::Int)) if self.is_date(expected) => MOVE_A_DATE,
-            (Some(Type::Duration), _) if self.is_date(found) => {
+            (_, Some(Type::Duration | Type::Int)) if self.names.is_date(expected) => MOVE_A_DATE,
+            (Some(Type::Duration), _) if self.names.is_date(found) => {
                 "for the time at which a date begins, write `date.midnight(d)`; for the date of a time, write `date.of(time)`"
             }
             (Some(Type::Int), _) if self.has_fractions(found) => {

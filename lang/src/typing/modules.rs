@@ -7,7 +7,7 @@ use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
-use crate::resolve::{OWN_NAMES, TimerName, VariableName, qualified, unqualified};
+use crate::resolve::{OWN_NAMES, TimerName, VariableName, unqualified};
 use crate::source::Span;
 use crate::syntax::ast;
 
@@ -55,11 +55,7 @@ impl<'a> Checker<'a> {
 
     /// The number of the constant with this name.
     pub(super) fn constant_named(&self, name: &str) -> Option<usize> {
-        let key = match name.split_once('.') {
-            Some((prefix, name)) => qualified(self.names.module_named(prefix)?, name),
-            None => qualified(&self.functions.module, name),
-        };
-        self.names.constants.get_index_of(&key)
+        self.names.constant_named(&self.functions.module, name)
     }
 
     /// The prefix and the name of the module that the expression before a dot stands for. A local variable hides a

@@ -8,16 +8,30 @@ use pasc_vm::types::TypeId;
 
 use super::call::Given;
 use super::checker::Checker;
-use super::lost_fractions::Target;
+use super::scope::Region;
 use super::sketch::Sketch;
 use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::DECIMAL;
 use crate::source::Span;
 use crate::syntax::ast::{self, BinaryOperator};
+use crate::typed::annotated::{Note, Target};
 use crate::typed::constant::evaluate;
 use crate::typed::*;
 
 impl Checker<'_> {
+    /// Notes an operation that cannot succeed; `problem` says what it does. In a constant, that is an error.
+    fn always_fails(&mut self, problem: &'static str, span: Span) -> Option<()> {
+        if self.scope.region == Region::Constant {
+            return self.reject(Diagnostic::new(
+                &codes::CONSTANT_FAILS,
+                span,
+                format!("this constant {problem}"),
+            ));
+        }
+        self.note(Note::Failure(span, problem));
+        Some(())
+    }
+
     pub(super) fn is_decimal(&self, ty: TypeId) -> bool {
         self.names.decimal == Some(ty)
     }

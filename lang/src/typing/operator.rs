@@ -10,6 +10,7 @@ use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast::{self, BinaryOperator, UnaryOperator};
+use crate::typed::annotated::Note;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -202,7 +203,7 @@ impl Checker<'_> {
                 return self.unlike_operands(&left, &right, hint);
             }
             let ty = left.ty;
-            if operator == Op::Sub && self.is_date(ty) {
+            if operator == Op::Sub && self.names.is_date(ty) {
                 return self.date_difference(left, right, span);
             }
             (left, right, ty)
@@ -216,7 +217,11 @@ impl Checker<'_> {
             _ => self.arithmetic(operator, ty, span)?,
         };
         if operator == Arithmetic::Div && written.iter().all(|it| self.is_flexible(it)) {
-            self.warn_of_zero_quotient(&left, &right, span);
+            self.note_outside_tests(Note::Quotient {
+                dividend: left.clone(),
+                divisor: right.clone(),
+                span,
+            });
         }
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
         Some(Expr::new(kind, ty, span))
@@ -335,8 +340,8 @@ impl Checker<'_> {
             );
             return None;
         }
-        if !orders {
-            self.note_equality(&left, &right);
+        if !orders && left.is_local_or_field() && right.is_local_or_field() {
+            self.note(Note::Equality(left.ty));
         }
         let (left, right) = (self.compared(left).into(), self.compared(right).into());
         Some(match operator {
@@ -391,7 +396,7 @@ impl Checker<'_> {
                 Some(Type::Set { .. } | Type::OrderedSet { .. }) => {
                     "add an element with `.insert(x)`, or join two sets with `a.union(b)`"
                 }
-                _ if self.is_date(ty) => MOVE_A_DATE,
+                _ if self.names.is_date(ty) => MOVE_A_DATE,
                 _ => {
                     "arithmetic works on numbers and durations; `+` also joins text, bytes and lists"
                 }

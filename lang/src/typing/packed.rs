@@ -100,7 +100,7 @@ impl Checker<'_> {
             self.expr_of(from, basic.int)?,
         );
         let option = self.types().fields(ty).first()?.ty;
-        let packing = self.packing_of(self.option_value(option)?, span)?;
+        let packing = self.packing_of(self.names.option_value(option)?, span)?;
         let kind = ExprKind::Unpack(packing, source.into(), from.into());
         Some(Expr::new(kind, ty, span))
     }

@@ -2,13 +2,13 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::alias::{Alias, PartName};
 use super::checker::Checker;
 use super::constant_patterns::captured;
 use super::shape::{Search, Shape};
 use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, Hint, codes, lacks, phrases};
 use crate::source::Span;
 use crate::syntax::ast::{self, PatternKind};
+use crate::typed::alias::{Alias, PartName};
 use crate::typed::constant::evaluate;
 use crate::typed::*;
 
@@ -110,26 +110,6 @@ pub(super) fn is_flat(pattern: &ast::Pattern) -> bool {
         PatternKind::Var(_) | PatternKind::Tuple(_) => false,
         PatternKind::Record(..) | PatternKind::Literal(_) | PatternKind::Range(..) => false,
     }
-}
-
-/// All of these hold.
-pub(super) fn all_of(tests: Vec<Expr>, ty: TypeId, span: Span) -> Expr {
-    joined(tests, ExprKind::And, span).unwrap_or(Expr::new(ExprKind::Bool(true), ty, span))
-}
-
-/// Joins conditions with `and` or `or`. The tree is balanced, so that any number of them stays shallow.
-pub(super) fn joined(
-    mut tests: Vec<Expr>,
-    operator: fn(Box<Expr>, Box<Expr>) -> ExprKind,
-    span: Span,
-) -> Option<Expr> {
-    if tests.len() < 2 {
-        return tests.pop();
-    }
-    let right = joined(tests.split_off(tests.len().div_ceil(2)), operator, span)?;
-    let left = joined(tests, operator, span)?;
-    let ty = left.ty;
-    Some(Expr::new(operator(left.into(), right.into()), ty, span))
 }
 
 impl Checker<'_> {
@@ -474,7 +454,7 @@ impl Checker<'_> {
     ) -> Option<(usize, Vec<usize>)> {
         if of.is_none()
             && matches!(name.text.as_str(), "Some" | "None")
-            && self.option_value(ty).is_some()
+            && self.names.option_value(ty).is_some()
         {
             return self.reject(lacks(
                 &codes::UNKNOWN_VARIANT,
@@ -580,5 +560,22 @@ impl Checker<'_> {
         let mut search = Search::new(self.types());
         let found = search.left_over(&rows, std::slice::from_ref(shape), &[ty]);
         found.is_some()
+    }
+}
+
+/// Whether patterns look at the result of `get`. Their `var` names can then be ordinary variables, into which a value can move.
+pub(super) fn is_lookup(subject: &ast::Expr) -> bool {
+    matches!(&subject.kind, ast::ExprKind::Method(_, name, _) if name.text == "get")
+}
+
+/// Whether a pattern has a name through which the value can be changed.
+pub(super) fn has_alias(pattern: &ast::Pattern) -> bool {
+    match &pattern.kind {
+        PatternKind::Var(_) => true,
+        PatternKind::Name(_) | PatternKind::Literal(_) | PatternKind::Range(..) => false,
+        PatternKind::Call(_, parts)
+        | PatternKind::Variant(_, _, parts)
+        | PatternKind::Tuple(parts) => parts.iter().any(has_alias),
+        PatternKind::Record(_, fields) => fields.iter().any(|field| has_alias(&field.1)),
     }
 }

@@ -2,13 +2,14 @@
 
 use pasc_vm::types::TypeId;
 
-use super::alias::{Alias, Step};
 use super::checker::Checker;
-use super::scope::{CallSite, Content};
+use super::scope::CallSite;
 use super::sketch::Sketch;
 use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::alias::{Alias, Step};
+use crate::typed::annotated::Content;
 use crate::typed::*;
 
 /// What changes a place, for the message if it is none.

@@ -6,7 +6,6 @@
 use std::collections::BTreeMap;
 
 use pasc_vm::Value;
-use pasc_vm::program::FieldDefault;
 use pasc_vm::types::{Field, Type, TypeId, TypeTable};
 
 use super::checker::Checker;
@@ -36,7 +35,7 @@ pub(super) enum Declaration {
 pub(super) struct Prebuilt {
     /// The field of each, and whether it is small.
     ids: BTreeMap<Declaration, (ParamId, bool)>,
-    constants: Vec<(Field, Value)>,
+    pub(super) constants: Vec<(Field, Value)>,
     words: usize,
 }
 
@@ -86,19 +85,9 @@ impl Checker<'_> {
         (!needs_literal).then(|| Expr::new(ExprKind::Prebuilt(id, None), ty, span))
     }
 
-    pub(super) fn prebuilt_value(&self, id: ParamId) -> Option<&Value> {
-        Some(
-            &self
-                .prebuilt
-                .constants
-                .get(id.0.checked_sub(self.names.params.len())?)?
-                .1,
-        )
-    }
-
     /// Gives a constant its field, if there is room.
     fn prebuild(&mut self, field: Field, value: Value, words: usize) -> Option<ParamId> {
-        let record = self.record_with_constants(Some(&field));
+        let record = self.record_with_constants(&field);
         if self.prebuilt.words + words > MAX_PREBUILT_WORDS || !self.types().can_lay_out(&record) {
             return None;
         }
@@ -108,23 +97,7 @@ impl Checker<'_> {
         Some(id)
     }
 
-    /// Adds the prebuilt constants to the module's record of parameters.
-    pub(super) fn add_prebuilt(&mut self, module: &mut Module) -> Option<()> {
-        let record = self.record_with_constants(None);
-        let record = self.names.intern(record, Span::default())?;
-        module.params_record = record;
-        let constants = std::mem::take(&mut self.prebuilt).constants;
-        for (field, (_, value)) in (module.params.len() as u32..).zip(constants) {
-            module.defaults.push(FieldDefault {
-                record,
-                field,
-                value,
-            });
-        }
-        Some(())
-    }
-
-    fn record_with_constants(&self, added: Option<&Field>) -> Type {
+    fn record_with_constants(&self, added: &Field) -> Type {
         let params = self.names.params.values().filter_map(|row| {
             let name = row.declared.name.text.clone();
             Some(Field { name, ty: row.ty? })
@@ -132,7 +105,7 @@ impl Checker<'_> {
         let constants = self.prebuilt.constants.iter().map(|it| &it.0);
         Type::Record {
             name: "params".to_owned(),
-            fields: params.chain(constants.chain(added).cloned()).collect(),
+            fields: params.chain(constants.chain([added]).cloned()).collect(),
         }
     }
 }

@@ -4,10 +4,9 @@ use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
 use super::scope::Region;
-use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{self, BinaryOperator};
-use crate::typed::constant::{constant_int, evaluate};
+use crate::typed::annotated::Note;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -25,7 +24,11 @@ impl Checker<'_> {
             self.bad_operand(BinaryOperator::In, value.ty, span, hint);
             return None;
         }
-        self.warn_of_empty_range(&from, &to, is_inclusive);
+        self.note_outside_tests(Note::Range {
+            from: from.clone(),
+            to: to.clone(),
+            is_inclusive,
+        });
         // A constant has no effects, and no variables either.
         let before = if self.scope.region == Region::Constant {
             Vec::new()
@@ -71,51 +74,23 @@ impl Checker<'_> {
     /// Whether values of this type can be the bounds of a range, after `in` or in a pattern.
     pub(super) fn has_ranges(&self, ty: TypeId) -> bool {
         let basic = self.names.basic;
-        self.is_number(ty) || self.is_date(ty) || [basic.duration, basic.text].contains(&ty)
-    }
-
-    /// A named constant may be meant to empty a range, as in `0..limit`, but not to reverse it.
-    fn warn_of_empty_range(&mut self, from: &Expr, to: &Expr, is_inclusive: bool) {
-        let (Ok(low), Ok(high)) = (evaluate(from, self.types()), evaluate(to, self.types())) else {
-            return;
-        };
-        let hint = if low > high {
-            "write the lower bound first"
-        } else if !is_inclusive && self.source.slice(from.span) == self.source.slice(to.span) {
-            "`a..b` excludes `b`, and `a..=b` includes it"
-        } else {
-            return;
-        };
-        self.warn_outside_tests(empty_range(from, to).hint(hint));
+        self.is_number(ty) || self.names.is_date(ty) || [basic.duration, basic.text].contains(&ty)
     }
 
     /// The range of a `for`.
     pub(super) fn counted_range(&mut self, from: &ast::Expr, to: &ast::Expr) -> Option<Source> {
         let int = self.names.basic.int;
         let first = self.expr(from, Some(int));
-        if let Some(day) = first.as_ref().filter(|first| self.is_date(first.ty)) {
+        if let Some(day) = first.as_ref().filter(|first| self.names.is_date(first.ty)) {
             let hint = "count the days with `for n in 0..=date.days_between(first, last)`, and use `date.add_days(first, n)`";
             self.scope.note_rejected(to.span);
             return self.reject(self.mismatch(int, day.ty, from.span).hint(hint));
         }
         let first = first.filter(|first| self.has_type(int, first, from.span).is_some());
         let (first, end) = first.zip(self.expr_of(to, int))?;
-        let bounds = constant_int(&first).zip(constant_int(&end));
-        if bounds.is_some_and(|(first, end)| first > end)
-            && self.is_flexible(from)
-            && self.is_flexible(to)
-        {
-            let hint = "a loop counts up; to count down, subtract: `[10 - i for i in 0..10]`";
-            self.warn_outside_tests(empty_range(&first, &end).hint(hint));
+        if self.is_flexible(from) && self.is_flexible(to) {
+            self.note_outside_tests(Note::CountedRange(first.clone(), end.clone()));
         }
         Some(Source::Range(first.into(), end.into()))
     }
-}
-
-fn empty_range(from: &Expr, to: &Expr) -> Diagnostic {
-    Diagnostic::new(
-        &codes::EMPTY_RANGE,
-        from.span.to(to.span),
-        "this range is empty",
-    )
 }

@@ -4,11 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::TypeId;
 
-use super::alias::PartName;
-use super::dropped_values::{Actions, Dropped};
 use super::sketch::Sketch;
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::{Content, LocalName, Note};
 use crate::typed::{Block, Effects, Expr, FunctionId, LocalId, MAX_REGISTERS, Root};
 
 /// The kind of code that is being checked, which decides what it may do.
@@ -87,37 +86,6 @@ pub(super) struct Passed {
     pub(super) used: bool,
 }
 
-/// A local variable while its body is checked.
-pub(super) struct LocalName {
-    pub(super) name: String,
-    /// `None` after an error in its value.
-    pub(super) ty: Option<TypeId>,
-    pub(super) changeable: bool,
-    pub(super) span: Span,
-    pub(super) used: bool,
-    pub(super) parts_only: bool,
-    /// It is short for a part of another variable.
-    pub(super) alias: Option<PartName>,
-    pub(super) content: Content,
-}
-
-/// What a variable that is declared with `let` holds, for warnings and hints.
-#[derive(Clone, Copy, PartialEq, Eq)]
-pub(super) enum Content {
-    /// A copy of the part of a changeable variable that is written at this span.
-    Part(Span),
-    /// Indices of a list, in ascending order.
-    Indices,
-    Other,
-}
-
-impl LocalName {
-    /// Whether the checker added it. Such a name has a space in it.
-    pub(super) fn is_hidden(&self) -> bool {
-        self.name.contains(' ')
-    }
-}
-
 /// One body and what is known about it so far.
 pub(super) struct Scope {
     pub(super) region: Region,
@@ -133,8 +101,6 @@ pub(super) struct Scope {
     pub(super) attempts: Vec<Option<Outcome>>,
     /// Whether the `else` of the innermost attempt asks why it has failed.
     pub(super) explains_failure: bool,
-    /// The operations that always fail, each with what it does.
-    pub(super) failing: BTreeMap<Span, String>,
     /// How many `if` with a value surround the statement, which is then a part of an
     /// expression.
     pub(super) values: usize,
@@ -155,10 +121,9 @@ pub(super) struct Scope {
     pub(super) remains: Option<Block>,
     /// The outermost code with errors. The checker may have skipped parts of it.
     pub(super) rejected: Vec<Span>,
-    /// The values that its statements drop.
-    pub(super) dropped: Vec<Dropped>,
-    /// The values of its `debug` statements.
-    pub(super) debugged: Vec<(Span, Actions)>,
+    pub(super) notes: Vec<Note>,
+    /// The latest value on which `floor` is called.
+    pub(super) floored: Option<Span>,
     /// The constants in patterns that would be in scope if they were variables.
     pub(super) matched_constants: Vec<ast::Name>,
     /// What it calls.
@@ -179,7 +144,6 @@ impl Scope {
             loops: 0,
             attempts: Vec::new(),
             explains_failure: false,
-            failing: BTreeMap::new(),
             values: 0,
             unstable: Vec::new(),
             replacing_method: None,
@@ -190,8 +154,8 @@ impl Scope {
             sketches: BTreeMap::new(),
             remains: None,
             rejected: Vec::new(),
-            dropped: Vec::new(),
-            debugged: Vec::new(),
+            notes: Vec::new(),
+            floored: None,
             matched_constants: Vec::new(),
             calls: Vec::new(),
             result: None,

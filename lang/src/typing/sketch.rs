@@ -110,7 +110,7 @@ impl Checker<'_> {
         };
         let fits = match (&first, self.types().get(ty)) {
             (Sketch::Text, found) => {
-                matches!(found, Some(Type::Text | Type::Address)) || self.is_date(ty)
+                matches!(found, Some(Type::Text | Type::Address)) || self.names.is_date(ty)
             }
             (Sketch::Number, _) if !self.is_number(ty) => {
                 return Sketch::Known(self.names.basic.int);

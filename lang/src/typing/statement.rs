@@ -1,21 +1,22 @@
 //! Statements.
 
-use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
-use super::alias::{has_alias, is_lookup};
 use super::block::ends_with;
 use super::branch::Asked;
 use super::checker::Checker;
-use super::dropped_values::MOVE_THE_MINUS;
-use super::evaluation_order::jumps;
+use super::leading_minus::MOVE_THE_MINUS;
 use super::pattern::lets;
+use super::pattern::{has_alias, is_lookup};
 use super::place::Change;
-use super::scope::{Content, Region};
+use super::scope::Region;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::{Content, Note};
+use crate::typed::behaviour::jumps;
+use crate::typed::conditions::unless;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -58,7 +59,7 @@ impl Checker<'_> {
                 let (clause, body) =
                     self.scoped(|checker| (checker.clause(clause), checker.loop_body(body)));
                 let (mut clause, body) = (clause?, body?);
-                self.check_removals(&clause, &body);
+                self.note(Note::For(clause.clone(), body.clone()));
                 out.extend(self.source_first(&mut clause)?);
                 StatementKind::For { clause, body }
             }
@@ -67,7 +68,7 @@ impl Checker<'_> {
                 let arm = self.condition_arm(conditions, body, Asked::Effect);
                 self.scope.loops -= 1;
                 let arm = arm?;
-                self.check_skipped_elements(&arm.block);
+                self.note(Note::While(arm.block.clone()));
                 self.while_statement(arm, span)
             }
             ast::StatementKind::Break => self.in_loop(StatementKind::Break, "break", span)?,
@@ -164,7 +165,7 @@ impl Checker<'_> {
         let mut diagnostic = Diagnostic::new(&codes::NOT_A_COLLECTION, to.span, message);
         if to.ty == address {
             diagnostic = diagnostic.hint("use `send` for a single receiver");
-        } else if self.message_of(to.ty).is_some() {
+        } else if self.names.message_of(to.ty).is_some() {
             let hint = "the receivers come first: `broadcast addresses, Message { … }`";
             diagnostic = diagnostic.hint(hint);
         }
@@ -179,30 +180,7 @@ impl Checker<'_> {
             Some(message) => Some(self.expr_of(message, self.names.basic.text)?),
             None => None,
         };
-        Some(self.unless(holds?, message, condition.span))
-    }
-
-    /// Code that fails, with this message, unless the condition holds.
-    pub(super) fn unless(
-        &self,
-        condition: Expr,
-        message: Option<Expr>,
-        span: Span,
-    ) -> StatementKind {
-        let fails = match message {
-            Some(message) => self.native_expr(Native::FailWith, vec![message], span),
-            None => self.native_expr(Native::Fail, vec![self.number(0, span)], span),
-        };
-        let block = Block::new(vec![Statement {
-            kind: StatementKind::Expr(fails),
-            span,
-        }]);
-        let kind = ExprKind::Not(condition.into());
-        let ty = self.names.basic.bool;
-        StatementKind::If {
-            arms: vec![Arm::new(Expr::new(kind, ty, span), block)],
-            otherwise: None,
-        }
+        Some(unless(holds?, message, self.names.basic, condition.span))
     }
 
     fn reply(&mut self, message: &ast::Expr, span: Span) -> Option<StatementKind> {
@@ -282,7 +260,9 @@ impl Checker<'_> {
         let value = value?;
         if !changeable {
             self.scope.locals[local.0].content = self.content(&value);
-            self.note_whole_days(local, &value);
+            if value.ty == self.names.basic.duration {
+                self.note(Note::Duration(local, value.clone()));
+            }
         }
         out.push(Statement {
             kind: StatementKind::Let { local, value },

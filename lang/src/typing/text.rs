@@ -9,11 +9,11 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
-use super::lost_fractions::Target;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{DATE, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast::{self, Align, Format, Notation};
+use crate::typed::annotated::Target;
 use crate::typed::*;
 
 /// The most places of a `float`, as in its native function.
@@ -94,7 +94,7 @@ impl Checker<'_> {
             _ if self.is_decimal(ty) => {
                 return self.decimal_call("to_text", vec![value, self.number(0, span)], span);
             }
-            _ if self.is_date(ty) => {
+            _ if self.names.is_date(ty) => {
                 return self.library_value(DATE, "_shown", vec![Given::Value(value)], span);
             }
             Type::Int => return Some(self.native_expr(Native::IntToText, vec![value], span)),

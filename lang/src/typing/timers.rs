@@ -1,17 +1,12 @@
-//! Setting a timer. A time and a delay are both a `duration`, so only a warning can tell them apart.
+//! Setting a timer.
 
 use super::call::Given;
 use super::checker::Checker;
-use super::dates::DAY_US;
-use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::constant::constant_int;
+use crate::typed::annotated::Note;
 use crate::typed::*;
-
-/// A constant below ten years is a length of time, and not a day in the 1970s.
-const MAX_DELAY_US: i64 = 3_650 * DAY_US;
 
 impl Checker<'_> {
     /// `set timer in delay`
@@ -22,10 +17,8 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<StatementKind> {
         let kind = self.set_timer(timer, delay, span)?;
-        if matches!(&kind, StatementKind::SetTimer { delay, .. } if self.is_time(delay)) {
-            let message = "`in` takes a delay, but this is a time since 1970, so the timer fires decades late";
-            let hint = "write `at` instead of `in`";
-            self.report(Diagnostic::new(&codes::TIME_OR_DELAY, delay.span, message).hint(hint));
+        if let StatementKind::SetTimer { delay, .. } = &kind {
+            self.note(Note::TimerIn(delay.clone()));
         }
         Some(kind)
     }
@@ -39,32 +32,10 @@ impl Checker<'_> {
     ) -> Option<StatementKind> {
         let mut kind = self.set_timer(timer, time, span)?;
         if let StatementKind::SetTimer { delay, .. } = &mut kind {
-            if matches!(constant_int(delay), Some(1..MAX_DELAY_US)) {
-                let message =
-                    "`at` takes a time since 1970, so on a real clock this timer fires at once";
-                let hint = "for a delay, write `in` instead of `at`; for a time of day, add it to a date: `date.midnight(d) + 9h`";
-                self.report(Diagnostic::new(&codes::TIME_OR_DELAY, time.span, message).hint(hint));
-            }
+            self.note(Note::TimerAt(delay.clone(), time.span));
             *delay = self.time_until(delay.clone())?;
         }
         Some(kind)
-    }
-
-    /// Whether a duration is certain to be a time. In `now - started`, the other value may be one too.
-    fn is_time(&self, value: &Expr) -> bool {
-        match &value.kind {
-            ExprKind::Now => true,
-            ExprKind::Arithmetic(Arithmetic::Add, left, right) => {
-                self.is_time(left) || self.is_time(right)
-            }
-            ExprKind::Arithmetic(Arithmetic::Sub, left, right) => {
-                matches!(constant_int(right), Some(..MAX_DELAY_US)) && self.is_time(left)
-            }
-            _ => matches!(
-                self.date_call(value),
-                Some("midnight" | "local_midnight" | "from_local")
-            ),
-        }
     }
 
     fn set_timer(

@@ -5,13 +5,12 @@ use std::collections::BTreeMap;
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
-use crate::diagnostics::Diagnostic;
 use crate::resolve::{Files, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast::{self, ExprKind};
 
 /// The types of expressions, by the start and end of their spans.
-pub(super) type ExprTypes = BTreeMap<(u32, u32), Type>;
+pub(crate) type ExprTypes = BTreeMap<(u32, u32), Type>;
 
 /// The files of a program that has no errors.
 pub struct Trees {
@@ -33,6 +32,19 @@ pub struct Tree {
 }
 
 impl Trees {
+    pub(crate) fn new(files: &Files, types: ExprTypes) -> Trees {
+        let trees = files.modules().into_iter().map(|module| Tree {
+            program: module.program.clone(),
+            prefix: module.prefix.map(str::to_string),
+            is_library: module.is_library,
+            rank: module.rank,
+        });
+        Trees {
+            files: trees.collect(),
+            types,
+        }
+    }
+
     /// The type of a number or text literal. An `int` directly after a minus sign has none.
     pub fn type_of_literal(&self, expr: &ast::Expr) -> Option<&Type> {
         self.types.get(&(expr.span.start, expr.span.end))
@@ -42,33 +54,6 @@ impl Trees {
     pub fn type_of(&self, expr: &ast::Expr) -> &Type {
         &self.types[&(expr.span.start, expr.span.end)]
     }
-}
-
-/// Checks a program, and returns its trees or its errors.
-pub(crate) fn trees(files: &Files) -> Result<Trees, Vec<Diagnostic>> {
-    let (types, mut errors) = super::with_checker(
-        files,
-        |_| false,
-        |mut checker| {
-            checker.expr_types = Some(ExprTypes::new());
-            checker.program();
-            (checker.expr_types, checker.names.diagnostics)
-        },
-    );
-    errors.extend(files.diagnostics.clone());
-    if errors.iter().any(Diagnostic::is_error) {
-        return Err(files.shown(errors));
-    }
-    let trees = files.modules().into_iter().map(|module| Tree {
-        program: module.program.clone(),
-        prefix: module.prefix.map(str::to_string),
-        is_library: module.is_library,
-        rank: module.rank,
-    });
-    Ok(Trees {
-        files: trees.collect(),
-        types: types.unwrap_or_default(),
-    })
 }
 
 impl Checker<'_> {

@@ -73,6 +73,7 @@ impl<'a> Checker<'a> {
                 let scope = std::mem::replace(&mut self.scope, Scope::new(Region::Constant));
                 let written = value;
                 let value = self.in_module(&module, |checker| checker.constant(value, Some(ty)));
+                self.begin_scope(Region::Constant);
                 self.scope = scope;
                 // A constant that the default needs may still get its value.
                 if self.is_waiting {

@@ -6,8 +6,7 @@
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
-use crate::diagnostics::Diagnostic;
-use crate::resolve::{Files, Module, PRELUDE, unqualified};
+use crate::resolve::{PRELUDE, unqualified};
 use crate::source::Span;
 use crate::syntax::ast;
 
@@ -21,23 +20,9 @@ pub(crate) enum Meaning {
 
 /// The names that an editor asks about, and their uses so far.
 #[derive(Default)]
-pub(super) struct Uses {
-    names: Vec<String>,
-    found: Vec<(Span, Meaning)>,
-}
-
-/// The uses of some names, and the diagnostics of the program. Code that is checked several times, such as the body of
-/// `on A or B`, is there several times. All code of the edited modules is checked, whether it runs or not.
-pub(crate) fn uses(
-    files: &Files,
-    names: &[&str],
-    is_wanted: impl Fn(&Module) -> bool,
-) -> (Vec<(Span, Meaning)>, Vec<Diagnostic>) {
-    super::with_checker(files, is_wanted, |mut checker| {
-        checker.uses.names = names.iter().map(|name| name.to_string()).collect();
-        checker.program();
-        (checker.uses.found, checker.names.diagnostics)
-    })
+pub(crate) struct Uses {
+    pub(crate) names: Vec<String>,
+    pub(crate) found: Vec<(Span, Meaning)>,
 }
 
 impl Checker<'_> {

@@ -1,13 +1,11 @@
-//! Variables: declares locals, looks names up, and warns of those that are never used.
-
-use std::collections::BTreeMap;
+//! Variables: declares locals, and looks names up.
 
 use pasc_vm::types::{Field, TypeId};
 
 use super::checker::Checker;
 use super::modules::how_to_use;
 use super::prebuilt::Declaration;
-use super::scope::{Region, Scope};
+use super::scope::Region;
 use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::{OWN_NAMES, declared_twice, reserved};
 use crate::source::Span;
@@ -255,89 +253,5 @@ impl Checker<'_> {
                 .hint("let a handler compute large values"),
         );
         false
-    }
-
-    /// Ends the current scope with a body that is one value.
-    pub(super) fn finish_value(&mut self, value: Option<Expr>) -> Option<Body> {
-        let span = value.as_ref().map_or(Span::default(), |value| value.span);
-        let block = value.map(|value| Block::with_value(Vec::new(), value));
-        self.finish(block, span)
-    }
-
-    /// Ends the current scope with this body.
-    pub(super) fn finish(&mut self, mut block: Option<Block>, span: Span) -> Option<Body> {
-        let region = self.scope.region;
-        if let (Some(block), Region::Handler | Region::Alone) = (&mut block, region) {
-            block.statements.splice(..0, self.reach(span));
-        }
-        if let Some(block) = &block {
-            self.warn_of_failures(block);
-            self.warn_of_moved_dates(block);
-        }
-        let mut scope = std::mem::replace(&mut self.scope, Scope::new(region));
-        self.functions.calls.append(&mut scope.calls);
-        if let Some(name) = scope.too_many {
-            let message = format!("more than {MAX_REGISTERS} variables are in scope here");
-            return self.reject(
-                Diagnostic::new(&codes::TOO_MANY_REGISTERS, name, message).hint(
-                    "declare variables in the block that uses them, or group them in records",
-                ),
-            );
-        }
-        self.warn_of_unused(&scope);
-        // A local without a type had an error in its value.
-        let known = scope.locals.iter().all(|local| local.ty.is_some());
-        if let Some(code) = block.as_ref().or(scope.remains.take().as_ref()) {
-            self.note_flow(code, span, &mut scope, known && block.is_some());
-        }
-        let locals = scope.locals.into_iter();
-        let locals = locals.map(|local| Local {
-            name: local.name,
-            changeable: local.changeable,
-            parts_only: local.parts_only,
-        });
-        Some(Body {
-            locals: known.then(|| locals.collect())?,
-            block: block?,
-            unstable: scope.unstable,
-            span,
-        })
-    }
-
-    /// In code with an error, any mention of a name after its declaration counts as a use.
-    fn warn_of_unused(&mut self, scope: &Scope) {
-        let mut last_mentions = BTreeMap::new();
-        for span in &scope.rejected {
-            let mut offset = span.start as usize;
-            let code = self.source.slice(*span).as_bytes();
-            for word in code.split(|byte| !byte.is_ascii_alphanumeric() && *byte != b'_') {
-                last_mentions.insert(word, offset);
-                offset += word.len() + 1;
-            }
-        }
-        let functions = scope
-            .passed
-            .iter()
-            .filter(|passed| !passed.used)
-            .map(|passed| (&passed.name.text, passed.name.span));
-        let locals = scope
-            .locals
-            .iter()
-            .filter(|local| !local.used && local.ty.is_some())
-            .map(|local| (&local.name, local.span));
-        for (name, span) in functions.chain(locals) {
-            let mention = last_mentions.get(name.as_bytes());
-            if mention.is_none_or(|offset| *offset < span.end as usize) {
-                self.unused_variable(name, span);
-            }
-        }
-    }
-
-    fn unused_variable(&mut self, name: &str, span: Span) {
-        if !name.starts_with('_') {
-            let message = format!("`{name}` is never used");
-            let hint = format!("if this is intentional, rename it to `_{name}`");
-            self.report(Diagnostic::new(&codes::UNUSED_VARIABLE, span, message).hint(hint));
-        }
     }
 }

@@ -12,7 +12,11 @@ impl Checker<'_> {
     /// An option that holds the value, or none.
     pub(super) fn option(&mut self, value: Option<Expr>, ty: TypeId, span: Span) -> Expr {
         let flag = Expr::new(ExprKind::Bool(value.is_some()), self.names.basic.bool, span);
-        let empty = Expr::new(ExprKind::Empty, self.option_value(ty).unwrap_or(ty), span);
+        let empty = Expr::new(
+            ExprKind::Empty,
+            self.names.option_value(ty).unwrap_or(ty),
+            span,
+        );
         Expr::new(
             ExprKind::Record(vec![flag, value.unwrap_or(empty)]),
             ty,
@@ -21,13 +25,6 @@ impl Checker<'_> {
     }
 
     /// The type of what an option of this type holds.
-    pub(super) fn option_value(&self, ty: TypeId) -> Option<TypeId> {
-        match self.types().get(ty) {
-            Some(&Type::Option { value }) => Some(value),
-            _ => None,
-        }
-    }
-
     pub(super) fn option_of(&mut self, value: TypeId, span: Span) -> Option<TypeId> {
         self.names.intern(Type::Option { value }, span)
     }
@@ -41,7 +38,8 @@ impl Checker<'_> {
         span: Span,
     ) -> Option<Expr> {
         let [value] = self.arguments(name, arguments)?;
-        let value = self.expr_expecting(value, hint.and_then(|hint| self.option_value(hint)))?;
+        let value =
+            self.expr_expecting(value, hint.and_then(|hint| self.names.option_value(hint)))?;
         let ty = self.option_of(value.ty, span)?;
         Some(self.option(Some(value), ty, span))
     }
@@ -49,7 +47,7 @@ impl Checker<'_> {
     /// `none`
     pub(super) fn none(&mut self, hint: Option<TypeId>, span: Span) -> Option<Expr> {
         match hint {
-            Some(ty) if self.option_value(ty).is_some() => Some(self.option(None, ty, span)),
+            Some(ty) if self.names.option_value(ty).is_some() => Some(self.option(None, ty, span)),
             _ => {
                 let message = "the type of this `none` is unknown";
                 self.reject(

@@ -21,7 +21,7 @@ use crate::typed::*;
 
 /// What the checker collects about all tests.
 #[derive(Default)]
-pub(super) struct Tests {
+pub(crate) struct Tests {
     pub(super) probes: Vec<TestProbe>,
     /// For each probe, the variables of its test that it uses.
     pub(super) uses: Vec<Vec<String>>,
@@ -32,13 +32,13 @@ pub(super) struct Tests {
     open_setups: Vec<Span>,
     /// The values of `let` steps that are taken not to depend on the state.
     stateless: Vec<Span>,
-    pub(super) calls: LetCalls,
+    pub(crate) calls: LetCalls,
 }
 
 /// The calls in `let` steps whose effects, which are known only at the end, change how the step runs. If there are any, the
 /// program is checked a second time.
 #[derive(Default)]
-pub(super) struct LetCalls {
+pub(crate) struct LetCalls {
     /// The calls that read the state.
     stateful: Vec<Span>,
     /// The calls that a test cannot make, with the reason.
@@ -46,7 +46,7 @@ pub(super) struct LetCalls {
 }
 
 impl LetCalls {
-    pub(super) fn is_empty(&self) -> bool {
+    pub(crate) fn is_empty(&self) -> bool {
         self.stateful.is_empty() && self.refused.is_empty()
     }
 }

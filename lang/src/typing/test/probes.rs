@@ -88,7 +88,7 @@ impl Draft {
 
 impl Checker<'_> {
     pub(super) fn begin_probe(&mut self, variables: &[Variable], span: Span) -> Option<Draft> {
-        self.scope = Scope::new(Region::Initial);
+        self.begin_scope(Region::Initial);
         let mut draft = Draft {
             statements: Vec::new(),
             variables: Vec::new(),

@@ -10,7 +10,7 @@ use crate::resolve::declared_twice;
 use crate::syntax::ast::{self, Setup, StepKind};
 use crate::typed::script::{self, Action};
 use crate::typing::checker::{Checker, all};
-use crate::typing::scope::{Region, Scope};
+use crate::typing::scope::Region;
 
 /// How deeply setups can call each other.
 const MAX_DEPTH: usize = 16;
@@ -49,7 +49,7 @@ impl<'a> Checker<'a> {
 
     /// The setup that an expression calls, and its module.
     pub(super) fn called_setup(&mut self, call: &ast::Expr) -> Option<(&'a str, &'a Setup)> {
-        self.scope = Scope::new(Region::Observer);
+        self.begin_scope(Region::Observer);
         let (module, name) = match &call.kind {
             ast::ExprKind::Call(name, _) => (self.names.module(&self.functions.module).name, name),
             ast::ExprKind::Method(base, name, _) => (self.module_before(base)?.1, name),

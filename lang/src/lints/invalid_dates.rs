@@ -4,61 +4,66 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use pasc_vm::types::TypeId;
-
-use super::checker::Checker;
-use super::dates::exists;
+use super::Context;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
-use crate::typed::constant::constant_int;
+use crate::typed::annotated::{AnnotatedBody, Code, Note};
+use crate::typed::constant::{constant_int, date_exists};
 use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
 
 const MONTH: usize = 1;
 const DAY: usize = 2;
 
-impl Checker<'_> {
-    /// Reports the literal of a `Date` whose constant fields rule out every day.
-    pub(super) fn warn_of_impossible_date(&mut self, ty: TypeId, fields: &[Expr], span: Span) {
-        let (true, [year, month, day]) = (self.is_date(ty), fields) else {
-            return;
-        };
-        // Any other field gets the value that allows the most days.
-        let date = [(year, 2000), (month, 1), (day, 1)];
-        if !exists(date.map(|(field, other)| constant_int(field).unwrap_or(other))) {
-            let hint = "correct it, or compute it with `date.add_days(d, n)` or `date.add_months(d, n)`; for a missing date, use an `option<Date>`";
-            let warning = Diagnostic::new(&codes::INVALID_DATE, span, "this date does not exist");
-            self.warn_outside_tests(warning.hint(hint));
+pub(super) fn check(context: &mut Context<'_>, body: &AnnotatedBody) {
+    for note in &body.notes {
+        if let Note::Date(fields, span) = note {
+            check_literal(context, fields, *span);
         }
     }
+    if let Code::Whole(block) = &body.code
+        && context.names.date.is_some()
+        && !body.is_observer
+    {
+        check_moved_fields(context, block);
+    }
+}
 
-    pub(super) fn warn_of_moved_dates(&mut self, body: &Block) {
-        if self.names.date.is_none() {
-            return;
-        }
-        let mut search = Search {
-            checker: self,
-            locals: BTreeMap::new(),
-            moved: Vec::new(),
-            checked: BTreeSet::new(),
+/// Reports the literal of a `Date` whose constant fields rule out every day.
+fn check_literal(context: &mut Context<'_>, fields: &[Expr], span: Span) {
+    let [year, month, day] = fields else {
+        return;
+    };
+    // Any other field gets the value that allows the most days.
+    let date = [(year, 2000), (month, 1), (day, 1)];
+    if !date_exists(date.map(|(field, other)| constant_int(field).unwrap_or(other))) {
+        let hint = "correct it, or compute it with `date.add_days(d, n)` or `date.add_months(d, n)`; for a missing date, use an `option<Date>`";
+        let warning = Diagnostic::new(&codes::INVALID_DATE, span, "this date does not exist");
+        context.report(warning.hint(hint));
+    }
+}
+
+fn check_moved_fields(context: &mut Context<'_>, body: &Block) {
+    let mut search = Search {
+        context,
+        locals: BTreeMap::new(),
+        moved: Vec::new(),
+        checked: BTreeSet::new(),
+    };
+    walk::block(&mut search, body);
+    let Search { moved, checked, .. } = search;
+    for (field, span) in moved
+        .into_iter()
+        .filter(|(field, _)| !checked.contains(field))
+    {
+        let (example, function) = if field == DAY {
+            ("32 January", "add_days")
+        } else {
+            ("31 February", "add_months")
         };
-        walk::block(&mut search, body);
-        let Search { moved, checked, .. } = search;
-        for (field, span) in moved
-            .into_iter()
-            .filter(|(field, _)| !checked.contains(field))
-        {
-            let (example, function) = if field == DAY {
-                ("32 January", "add_days")
-            } else {
-                ("31 February", "add_months")
-            };
-            let message = format!("this can give a date that does not exist, such as {example}");
-            let hint = format!("to move a date, write `date.{function}(d, n)`");
-            self.warn_outside_tests(
-                Diagnostic::new(&codes::INVALID_DATE, span, message).hint(hint),
-            );
-        }
+        let message = format!("this can give a date that does not exist, such as {example}");
+        let hint = format!("to move a date, write `date.{function}(d, n)`");
+        context.report(Diagnostic::new(&codes::INVALID_DATE, span, message).hint(hint));
     }
 }
 
@@ -70,19 +75,19 @@ struct Part {
     is_moved: bool,
 }
 
-struct Search<'c, 'a> {
-    checker: &'c Checker<'a>,
+struct Search<'c> {
+    context: &'c Context<'c>,
     locals: BTreeMap<LocalId, Part>,
     /// The moved fields that are stored in a date.
     moved: Vec<(usize, Span)>,
     checked: BTreeSet<usize>,
 }
 
-impl Search<'_, '_> {
+impl Search<'_> {
     fn part(&self, value: &Expr) -> Option<Part> {
         let moved = match &value.kind {
             ExprKind::Local(local) => return self.locals.get(local).copied(),
-            ExprKind::Field(base, field @ (MONTH | DAY)) if self.checker.is_date(base.ty) => {
+            ExprKind::Field(base, field @ (MONTH | DAY)) if self.context.names.is_date(base.ty) => {
                 return Some(Part {
                     field: *field,
                     is_moved: false,
@@ -116,7 +121,7 @@ impl Search<'_, '_> {
             PathStep::Field {
                 record,
                 index: field @ (MONTH | DAY),
-            } if self.checker.is_date(*record) => Some(*field),
+            } if self.context.names.is_date(*record) => Some(*field),
             _ => None,
         }
     }
@@ -127,10 +132,10 @@ fn is_remainder(value: &Expr) -> bool {
     matches!(value.kind, ExprKind::Arithmetic(Arithmetic::Rem, ..))
 }
 
-impl Visitor for Search<'_, '_> {
+impl Visitor for Search<'_> {
     fn expr(&mut self, expr: &Expr) {
         match &expr.kind {
-            ExprKind::Record(fields) if self.checker.is_date(expr.ty) => {
+            ExprKind::Record(fields) if self.context.names.is_date(expr.ty) => {
                 for (field, value) in fields.iter().enumerate() {
                     self.store(field, value);
                 }
@@ -140,7 +145,7 @@ impl Visitor for Search<'_, '_> {
                 self.checked
                     .extend(parts.iter().flatten().map(|part| part.field));
             }
-            _ if self.checker.date_call(expr) == Some("is_valid") => {
+            _ if self.context.date_call(expr) == Some("is_valid") => {
                 self.checked.extend([MONTH, DAY])
             }
             _ => {}

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::checker::Checker;
-use super::evaluation_order::has_effects;
-use super::flow::{Builder, Initial};
+use super::Context;
+use crate::flow::{Flow, Initial};
 use crate::source::Span;
+use crate::typed::behaviour::has_effects;
 use crate::typed::*;
 
 /// How many variables and fields are followed to find an original.
@@ -97,11 +97,14 @@ impl Origin {
 }
 
 /// The variables of a body whose changes can be lost.
-pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variable> {
-    let tracer = Tracer { checker, body };
-    let locals = &body.scope.locals;
+pub(super) fn variables(context: &Context<'_>, flow: &Flow<'_>) -> Vec<Variable> {
+    if flow.body.is_library || !flow.body.is_complete() {
+        return Vec::new();
+    }
+    let tracer = Tracer { context, flow };
+    let locals = &flow.body.locals;
     let mut variables = BTreeMap::new();
-    for (&local, initial) in &body.initial {
+    for (&local, initial) in &flow.initial {
         let known = &locals[local.0];
         if let (true, Initial::Value(value)) = (known.changeable, initial) {
             let origin = tracer.origin(value, MAX_STEPS);
@@ -122,7 +125,7 @@ pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variab
             variables.insert(Root::Local(local), variable);
         }
     }
-    for (&used, local) in &body.scope.alias_uses {
+    for (&used, local) in &flow.body.alias_uses {
         let known = &locals[local.0];
         if let Some(part) = &known.alias
             && let Some(variable) = variables.get_mut(&part.alias.root)
@@ -141,15 +144,15 @@ pub(super) fn variables(checker: &Checker<'_>, body: &Builder<'_>) -> Vec<Variab
 }
 
 struct Tracer<'t> {
-    checker: &'t Checker<'t>,
-    body: &'t Builder<'t>,
+    context: &'t Context<'t>,
+    flow: &'t Flow<'t>,
 }
 
 impl Tracer<'_> {
     fn origin(&self, value: &Expr, steps: usize) -> Origin {
         let origin = self.written_origin(value, steps);
         // A hint must not repeat a side effect.
-        let acts = |it: FunctionId| self.checker.functions.instances[it.0].acts;
+        let acts = |it: FunctionId| self.context.instances[it.0].acts;
         match origin.place().is_some() && has_effects(value, acts) {
             true => Origin::Value,
             false => origin,
@@ -167,10 +170,10 @@ impl Tracer<'_> {
         let entry = |base, key| of(base).part(&format!("[{}]", self.text(key)));
         match &value.kind {
             ExprKind::Local(local) => self.origin_of_local(*local, steps),
-            ExprKind::Field(base, index) => match self.checker.types().get(base.ty) {
+            ExprKind::Field(base, index) => match self.context.types().get(base.ty) {
                 Some(Type::Option { .. } | Type::Enum { .. }) => of(base).content(),
                 _ => {
-                    let field = &self.checker.types().fields(base.ty)[*index];
+                    let field = &self.context.types().fields(base.ty)[*index];
                     of(base).part(&format!(".{}", field.name))
                 }
             },
@@ -179,7 +182,7 @@ impl Tracer<'_> {
             ExprKind::GetOr(map, key, _) => entry(map, key).into_kind(Origin::Entry),
             ExprKind::Call(function, arguments) => {
                 use Argument::Value;
-                match (self.checker.function_name_of(*function), &arguments[..]) {
+                match (self.context.function_name_of(*function), &arguments[..]) {
                     (("list_get", true), [Value(list), Value(index)]) => {
                         entry(list, index).into_kind(Origin::Lookup)
                     }
@@ -234,7 +237,7 @@ impl Tracer<'_> {
         let of = |value| self.original(value, steps.checked_sub(1)?);
         match &value.kind {
             ExprKind::State(state) => Some(Original::Stored(Root::State(*state))),
-            ExprKind::Local(local) => match self.body.initial.get(local) {
+            ExprKind::Local(local) => match self.flow.initial.get(local) {
                 Some(Initial::Value(value)) => of(value),
                 Some(Initial::Element(Clause {
                     source: Source::Values(values),
@@ -249,7 +252,7 @@ impl Tracer<'_> {
             | ExprKind::Get(base, _)
             | ExprKind::GetOr(base, ..) => of(base),
             ExprKind::Call(function, arguments) => {
-                match (self.checker.function_name_of(*function), arguments.first()) {
+                match (self.context.function_name_of(*function), arguments.first()) {
                     (
                         (
                             "list_get" | "list_get_or" | "list_first" | "list_last"
@@ -258,7 +261,7 @@ impl Tracer<'_> {
                         ),
                         Some(Argument::Value(base)),
                     ) => of(base),
-                    _ => self.checker.functions.instances[function.0]
+                    _ => self.context.instances[function.0]
                         .acts
                         .then_some(Original::Result(*function)),
                 }
@@ -283,7 +286,7 @@ impl Tracer<'_> {
                     _ => None,
                 });
                 of(searched
-                    .filter(|_| self.checker.option_value(value.ty).is_some())
+                    .filter(|_| self.context.names.option_value(value.ty).is_some())
                     .or(block.value.as_deref())?)
             }
             _ => None,
@@ -291,7 +294,7 @@ impl Tracer<'_> {
     }
 
     fn origin_of_local(&self, local: LocalId, steps: usize) -> Origin {
-        match self.body.initial.get(&local) {
+        match self.flow.initial.get(&local) {
             Some(Initial::Value(value)) => match self.origin(value, steps) {
                 Origin::New => Origin::Value,
                 origin => origin,
@@ -301,7 +304,7 @@ impl Tracer<'_> {
                 key,
                 ..
             })) => {
-                let key = key.map(|key| &self.body.scope.locals[key.0]);
+                let key = key.map(|key| &self.flow.body.locals[key.0]);
                 let key = key.filter(|key| !key.is_hidden());
                 let step = format!("[{}]", key.map_or("…", |key| &key.name));
                 match values.kind {
@@ -315,10 +318,10 @@ impl Tracer<'_> {
 
     /// Whether the value is written as a variable that can change, or as a part of one.
     fn is_place(&self, value: &Expr) -> bool {
-        match self.body.path_of(value).map(|path| path.root) {
+        match self.flow.path_of(value).map(|path| path.root) {
             Some(Root::State(_)) => true,
             Some(Root::Local(local)) => {
-                let known = &self.body.scope.locals[local.0];
+                let known = &self.flow.body.locals[local.0];
                 known.changeable && !known.is_hidden()
             }
             None => false,
@@ -328,11 +331,11 @@ impl Tracer<'_> {
     /// The source of a value; for a hidden variable, that of the value which it holds.
     fn text(&self, value: &Expr) -> &str {
         if let ExprKind::Local(local) = value.kind
-            && self.body.scope.locals[local.0].is_hidden()
-            && let Some(Initial::Value(held)) = self.body.initial.get(&local)
+            && self.flow.body.locals[local.0].is_hidden()
+            && let Some(Initial::Value(held)) = self.flow.initial.get(&local)
         {
-            return self.checker.source.slice(held.span);
+            return self.context.source.slice(held.span);
         }
-        self.checker.source.slice(value.span)
+        self.context.source.slice(value.span)
     }
 }

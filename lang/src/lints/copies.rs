@@ -2,9 +2,9 @@
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::checker::Checker;
-use super::exact::{ExactPath, ExactStep};
-use super::flow::{Builder, Initial};
+use super::Context;
+use crate::flow::exact::{ExactPath, ExactStep};
+use crate::flow::{Flow, Initial};
 use crate::typed::*;
 
 /// How many expressions are looked at for one value.
@@ -30,14 +30,14 @@ impl Copied {
 }
 
 pub(super) fn copy_in(
-    checker: &Checker<'_>,
-    body: &Builder<'_>,
+    context: &Context<'_>,
+    flow: &Flow<'_>,
     value: &Expr,
     place: &ExactPath,
 ) -> Option<Copied> {
     let mut search = Search {
-        checker,
-        body,
+        context,
+        flow,
         place,
         ty: value.ty,
         steps: 0,
@@ -84,8 +84,8 @@ impl Found {
 }
 
 struct Search<'s> {
-    checker: &'s Checker<'s>,
-    body: &'s Builder<'s>,
+    context: &'s Context<'s>,
+    flow: &'s Flow<'s>,
     place: &'s ExactPath,
     ty: TypeId,
     steps: usize,
@@ -148,13 +148,13 @@ impl Search<'_> {
     }
 
     fn local(&mut self, local: LocalId) -> Option<Found> {
-        match *self.body.initial.get(&local)? {
+        match *self.flow.initial.get(&local)? {
             Initial::Value(value) => Some(self.source(value)?.held_in(local)),
             Initial::Element(clause) => {
                 let (Source::Values(values), Some(key)) = (&clause.source, clause.key) else {
                     return None;
                 };
-                let known = &self.body.scope.locals[key.0];
+                let known = &self.flow.body.locals[key.0];
                 let mut found = self.entry(values, &Expr::local(key, known.ty?, known.span))?;
                 // Each turn looks at another entry.
                 found.start = Some(key);
@@ -165,7 +165,7 @@ impl Search<'_> {
 
     fn field(&mut self, base: &Expr, index: usize) -> Option<Found> {
         let found = self.source(base)?;
-        if !matches!(self.checker.types().get(base.ty), Some(Type::Option { .. })) {
+        if !matches!(self.context.types().get(base.ty), Some(Type::Option { .. })) {
             return Some(found.part(ExactStep::Field(index)));
         }
         // The option is either the result of a lookup, or a part of the variable.
@@ -183,16 +183,16 @@ impl Search<'_> {
     fn is_stored_option(&self, option: &Expr) -> bool {
         match &option.kind {
             ExprKind::Local(local)
-                if let Some(Initial::Value(value)) = self.body.initial.get(local) =>
+                if let Some(Initial::Value(value)) = self.flow.initial.get(local) =>
             {
                 self.is_stored_option(value)
             }
-            _ => self.body.path_of(option).is_some(),
+            _ => self.flow.path_of(option).is_some(),
         }
     }
 
     fn entry(&mut self, base: &Expr, key: &Expr) -> Option<Found> {
-        Some(self.source(base)?.part(self.body.exact_key(key)))
+        Some(self.source(base)?.part(self.flow.exact_key(key)))
     }
 
     fn call(&mut self, function: FunctionId, arguments: &[Argument], ty: TypeId) -> Option<Found> {
@@ -203,11 +203,14 @@ impl Search<'_> {
                 Argument::Place(_) => None,
             })
             .collect();
-        match (self.checker.function_name_of(function), &values[..]) {
+        match (self.context.function_name_of(function), &values[..]) {
             (("list_get" | "list_get_or", true), [list, index, ..]) => self.entry(list, index),
-            (("list_first", true), [list]) => self.entry(list, &self.checker.number(0, list.span)),
+            (("list_first", true), [list]) => {
+                let zero = Expr::new(ExprKind::Int(0), self.context.names.basic.int, list.span);
+                self.entry(list, &zero)
+            }
             (("option_get_or" | "value_copy", true), [value, ..]) => self.source(value),
-            _ if ty != self.ty && self.checker.option_value(ty) != Some(self.ty) => None,
+            _ if ty != self.ty && self.context.names.option_value(ty) != Some(self.ty) => None,
             _ => self
                 .computed(values.iter().copied())
                 .or_else(|| self.returned(function, &values)),
@@ -226,10 +229,10 @@ impl Search<'_> {
     /// The result of a `proc` such as `account(name)`, if the place is a record in the state and has that key.
     fn returned(&self, function: FunctionId, arguments: &[&Expr]) -> Option<Found> {
         let key = self.place.steps.last()?;
-        let is_getter = self.checker.functions.instances[function.0].acts
+        let is_getter = self.context.instances[function.0].acts
             && matches!(self.place.root, Root::State(_))
-            && self.checker.types().is_in_place(self.ty)
-            && arguments.iter().any(|it| self.body.exact_key(it) == *key);
+            && self.context.types().is_in_place(self.ty)
+            && arguments.iter().any(|it| self.flow.exact_key(it) == *key);
         is_getter.then(|| Found {
             getter: Some(function),
             ..Found::at(self.place.clone())

@@ -7,12 +7,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
-use super::bodies::BodyFlow;
-use super::checker::Checker;
-use super::flow::{ChangeKind, Event, Node, Path, Sink, Target};
-use super::lost_changes::live;
-use super::origin::{Name, Original, Variable};
+use super::Context;
+use super::lost_changes::{live, working_form};
+use super::origin::{Name, Original, Variable, variables};
 use crate::diagnostics::{Diagnostic, codes};
+use crate::flow::{ChangeKind, Event, Flow, Node, Path, Sink, Target};
 use crate::typed::{Function, LocalId, Root};
 
 /// Whether each variable is stored, if it holds the whole copy or a part. It is `false` while that is being found out.
@@ -20,9 +19,9 @@ type Followed = BTreeMap<(LocalId, bool), bool>;
 
 /// Follows the value of one copy through a body.
 struct Follower<'f> {
-    checker: &'f Checker<'f>,
+    context: &'f Context<'f>,
     functions: &'f [Function],
-    body: &'f BodyFlow,
+    flow: &'f Flow<'f>,
     original: Original,
 }
 
@@ -35,7 +34,7 @@ impl<'f> Follower<'f> {
         seen: &mut Followed,
     ) -> Vec<(usize, &'f Path)> {
         let mut found = Vec::new();
-        for (index, Node { event, sinks, .. }) in self.body.graph.nodes.iter().enumerate() {
+        for (index, Node { event, sinks, .. }) in self.flow.graph.nodes.iter().enumerate() {
             match event {
                 Event::Read(path) if path.root == Root::Local(local) => {
                     let is_whole = is_whole && path.steps.len() <= depth;
@@ -56,7 +55,7 @@ impl<'f> Follower<'f> {
     }
 
     fn keeps(&self, sink: Sink, is_whole: bool, seen: &mut Followed) -> bool {
-        let function = self.body.function.map(|it| &self.functions[it.0]);
+        let function = self.flow.function.map(|it| &self.functions[it.0]);
         let counts =
             |root| is_whole || !matches!(self.original, Original::Stored(it) if it != root);
         match sink {
@@ -86,7 +85,7 @@ impl<'f> Follower<'f> {
     fn is_sent(&self, local: LocalId) -> bool {
         let (mut seen, mut open) = (BTreeSet::from([local]), vec![local]);
         while let Some(local) = open.pop() {
-            let nodes = self.body.graph.nodes.iter();
+            let nodes = self.flow.graph.nodes.iter();
             let reads = nodes.filter(
                 |it| matches!(&it.event, Event::Read(path) if path.root == Root::Local(local)),
             );
@@ -107,15 +106,15 @@ impl<'f> Follower<'f> {
     /// Whether the body returns a message.
     fn is_answer(&self) -> bool {
         let result = self
-            .body
+            .flow
             .function
             .and_then(|it| self.functions[it.0].result);
-        result.is_some_and(|ty| self.checker.message_of(ty).is_some())
+        result.is_some_and(|ty| self.context.names.message_of(ty).is_some())
     }
 
     /// The first change of the variable that is never stored.
     fn unstored(&self, variable: &'f Variable) -> Option<(&'f Name, &'f Target)> {
-        let (graph, local) = (&self.body.graph, variable.local);
+        let (graph, local) = (&self.flow.graph, variable.local);
         let mut changes = Vec::new();
         for (index, node) in graph.nodes.iter().enumerate() {
             match &node.event {
@@ -174,7 +173,7 @@ impl<'f> Follower<'f> {
         target: &Target,
         repeats: bool,
     ) -> bool {
-        let Checker { names, source, .. } = self.checker;
+        let Context { names, source, .. } = self.context;
         let Some(ty) = name.ty else {
             return true;
         };
@@ -219,35 +218,33 @@ fn holds(types: &TypeTable, outer: TypeId, ty: TypeId) -> bool {
         }
 }
 
-impl Checker<'_> {
-    pub(super) fn warn_of_unstored(&mut self, body: &BodyFlow, functions: &[Function]) {
-        for variable in &body.variables {
-            let Some(original) = variable.original else {
-                continue;
-            };
-            let follower = Follower {
-                checker: self,
-                functions,
-                body,
-                original,
-            };
-            let Some((name, target)) = follower.unstored(variable) else {
-                continue;
-            };
-            let message = format!("`{}` is a copy, and its change is never stored", name.text);
-            let working = self.working_form(name, target);
-            // Storing a copy that was edited for its receiver, say to hide a password, would destroy data.
-            let hint = match follower.is_sent(variable.local) {
-                true => format!(
-                    "if the change is only for the message, add `.copy()` where the copy is made. Only if the stored value must change too, {working}"
-                ),
-                false => working + "; if you only want a copy, add `.copy()`",
-            };
-            self.report(
-                Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
-                    .label(target.span, "this changes only the copy")
-                    .hint(hint),
-            );
-        }
+pub(super) fn check(context: &mut Context<'_>, flow: &Flow<'_>, functions: &[Function]) {
+    for variable in &variables(context, flow) {
+        let Some(original) = variable.original else {
+            continue;
+        };
+        let follower = Follower {
+            context,
+            functions,
+            flow,
+            original,
+        };
+        let Some((name, target)) = follower.unstored(variable) else {
+            continue;
+        };
+        let message = format!("`{}` is a copy, and its change is never stored", name.text);
+        let working = working_form(context, name, target);
+        // Storing a copy that was edited for its receiver, say to hide a password, would destroy data.
+        let hint = match follower.is_sent(variable.local) {
+            true => format!(
+                "if the change is only for the message, add `.copy()` where the copy is made. Only if the stored value must change too, {working}"
+            ),
+            false => working + "; if you only want a copy, add `.copy()`",
+        };
+        context.report(
+            Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
+                .label(target.span, "this changes only the copy")
+                .hint(hint),
+        );
     }
 }

@@ -4,11 +4,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::checker::Checker;
-use super::dates::DAY_US;
-use super::scope::Scope;
+use super::{Context, DAY_US};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::typed::annotated::{AnnotatedBody, LocalName, Note, Target};
 use crate::typed::constant::constant_int;
 use crate::typed::term::Term;
 use crate::typed::walk::{self, Visitor};
@@ -19,78 +18,99 @@ const SECOND_US: i64 = 1_000_000;
 
 /// A division that drops a fraction.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Quotient {
+struct Quotient {
     span: Span,
     is_of_durations: bool,
 }
 
-/// What an `int` turns into that could have held a fraction.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Target {
-    Decimal,
-    Float,
-    Places,
-}
-
 /// What an `int` is computed from.
 #[derive(Default, Debug)]
-pub(super) struct Sources {
+struct Sources {
     quotients: Vec<Quotient>,
     locals: Vec<LocalId>,
 }
 
-#[derive(Default, Debug)]
-pub(super) struct Quotients {
-    /// The `int` values of the current body that are converted.
-    converted: Vec<(Span, Target, Sources)>,
-    /// Its variables that hold a duration of whole days.
-    whole_days: BTreeSet<LocalId>,
-    /// The latest value on which `floor` is called.
-    pub(super) floored: Option<Span>,
-    /// The constants that come from a quotient, by their index.
-    constants: BTreeMap<usize, Vec<Quotient>>,
+/// Visits the bodies in the order in which they were typed, so that a constant comes before its uses.
+pub(super) fn check(context: &mut Context<'_>) {
+    let mut search = Search {
+        context,
+        whole_days: BTreeSet::new(),
+        constants: BTreeMap::new(),
+        reported: BTreeSet::new(),
+    };
+    for body in &search.context.program.bodies {
+        search.context.enter(body);
+        search.body(body);
+    }
 }
 
-impl Checker<'_> {
-    /// Notes an `int` that is converted.
-    pub(super) fn note_conversion(&mut self, value: &Expr, target: Target) {
-        if value.ty == self.names.basic.int && !self.is_in_library() {
-            let sources = self.sources(value);
-            self.warn_of_quotients(&sources.quotients, value.span, target);
-            if !sources.locals.is_empty() {
-                self.functions
-                    .quotients
-                    .converted
-                    .push((value.span, target, sources));
+struct Search<'s, 'c> {
+    context: &'s mut Context<'c>,
+    /// The variables of the current body that hold a duration of whole days.
+    whole_days: BTreeSet<LocalId>,
+    /// The constants that come from a quotient, by their index.
+    constants: BTreeMap<usize, Vec<Quotient>>,
+    reported: BTreeSet<Span>,
+}
+
+/// An `int` that is converted, with the variables that it is computed from.
+struct Conversion {
+    span: Span,
+    target: Target,
+    locals: Vec<LocalId>,
+}
+
+impl Search<'_, '_> {
+    fn body(&mut self, body: &AnnotatedBody) {
+        self.whole_days.clear();
+        let mut conversions = Vec::new();
+        for note in &body.notes {
+            match note {
+                Note::Conversion(value, target) => conversions.push(self.convert(value, *target)),
+                // In `decimal.of(cents / 3, 2)`, the quotient has all the places that are asked for.
+                Note::DecimalOf { units, places }
+                    if constant_int(places) == Some(0)
+                        || matches!(units.kind, ExprKind::Arithmetic(Arithmetic::Mul, ..)) =>
+                {
+                    conversions.push(self.convert(units, Target::Decimal));
+                }
+                Note::Duration(local, value) if self.is_multiple(value, DAY_US) => {
+                    self.whole_days.insert(*local);
+                }
+                Note::Constant(index, value) => {
+                    let quotients = self.sources(value).quotients;
+                    self.constants.insert(*index, quotients);
+                }
+                Note::Quotient {
+                    dividend,
+                    divisor,
+                    span,
+                } => self.warn_of_zero(dividend, divisor, *span),
+                _ => {}
             }
         }
-    }
-
-    /// Notes the method call at `span`, which converts a value, unless `floor` then drops the fraction anyway.
-    pub(super) fn note_converting_call(&mut self, value: &Expr, target: Target, span: Span) {
-        if self.functions.quotients.floored != Some(span) {
-            self.note_conversion(value, target);
-        }
-    }
-
-    /// Notes the arguments of `decimal.of`. In `decimal.of(cents / 3, 2)`, the quotient has all the places that are asked for.
-    pub(super) fn note_units(&mut self, arguments: &[Argument]) {
-        if let [Argument::Value(units), Argument::Value(places)] = arguments
-            && (constant_int(places) == Some(0)
-                || matches!(units.kind, ExprKind::Arithmetic(Arithmetic::Mul, ..)))
+        conversions.retain(|conversion| !conversion.locals.is_empty());
+        if let Some(block) = body.finished_block()
+            && !conversions.is_empty()
         {
-            self.note_conversion(units, Target::Decimal);
+            self.follow_variables(block, &body.locals, conversions);
         }
     }
 
-    pub(super) fn note_whole_days(&mut self, local: LocalId, value: &Expr) {
-        if value.ty == self.names.basic.duration && self.is_multiple(value, DAY_US) {
-            self.functions.quotients.whole_days.insert(local);
+    /// Reports the quotients in a converted value itself.
+    fn convert(&mut self, value: &Expr, target: Target) -> Conversion {
+        let Sources { quotients, locals } = self.sources(value);
+        let span = value.span;
+        self.warn_of_quotients(&quotients, span, target);
+        Conversion {
+            span,
+            target,
+            locals,
         }
     }
 
     /// Reports a quotient of literals such as `19 / 100`. Nobody writes 0 that way.
-    pub(super) fn warn_of_zero_quotient(&mut self, dividend: &Expr, divisor: &Expr, span: Span) {
+    fn warn_of_zero(&mut self, dividend: &Expr, divisor: &Expr, span: Span) {
         if let (Some(dividend), Some(divisor)) = (constant_int(dividend), constant_int(divisor))
             && dividend != 0
             && dividend.checked_div(divisor) == Some(0)
@@ -98,41 +118,35 @@ impl Checker<'_> {
             let message = "this quotient loses its fraction, so it is 0";
             let hint =
                 "declare the type as `Decimal` or `float`, as in `const rate: Decimal = 19 / 100`";
-            self.warn_outside_tests(
-                Diagnostic::new(&codes::LOST_FRACTION, span, message).hint(hint),
-            );
+            self.reported.insert(span);
+            self.context
+                .report(Diagnostic::new(&codes::LOST_FRACTION, span, message).hint(hint));
         }
-    }
-
-    /// Notes the value of a constant without a declared type.
-    pub(super) fn note_constant(&mut self, index: usize, value: &Expr) {
-        let quotients = self.sources(value).quotients;
-        self.functions.quotients.constants.insert(index, quotients);
     }
 
     /// Follows the variables that a body has converted to the values that it gives them.
-    pub(super) fn warn_of_converted_variables(&mut self, body: &Block, scope: &Scope) {
-        let converted = std::mem::take(&mut self.functions.quotients.converted);
-        if converted.is_empty() {
-            self.functions.quotients.whole_days.clear();
-            return;
-        }
-        let mut search = Assignments {
-            checker: self,
+    fn follow_variables(
+        &mut self,
+        block: &Block,
+        names: &[LocalName],
+        conversions: Vec<Conversion>,
+    ) {
+        let mut assignments = Assignments {
+            search: self,
             values: BTreeMap::new(),
         };
-        walk::block(&mut search, body);
-        let values = search.values;
-        self.functions.quotients.whole_days.clear();
-        for (span, target, Sources { mut locals, .. }) in converted {
+        walk::block(&mut assignments, block);
+        let values = assignments.values;
+        for Conversion {
+            span,
+            target,
+            mut locals,
+        } in conversions
+        {
             let mut seen = BTreeSet::new();
             while let Some(local) = locals.pop() {
-                let is_followed = |name: Span| !self.has_declared_type(name);
                 if seen.insert(local)
-                    && scope
-                        .locals
-                        .get(local.0)
-                        .is_some_and(|it| is_followed(it.span))
+                    && !self.has_declared_type(names[local.0].span)
                     && let Some(sources) = values.get(&local)
                 {
                     self.warn_of_quotients(&sources.quotients, span, target);
@@ -143,7 +157,7 @@ impl Checker<'_> {
     }
 
     fn has_declared_type(&self, name: Span) -> bool {
-        let rest = self.source.text.get(name.end as usize..);
+        let rest = self.context.source.text.get(name.end as usize..);
         rest.is_some_and(|rest| rest.trim_start().starts_with(':'))
     }
 
@@ -167,8 +181,7 @@ impl Checker<'_> {
         };
         for quotient in quotients {
             let span = quotient.span;
-            let is_reported = |it: &Diagnostic| it.span == span && it.code == &codes::LOST_FRACTION;
-            if self.names.diagnostics.iter().any(is_reported) {
+            if !self.reported.insert(span) {
                 continue;
             }
             let exact = if quotient.is_of_durations {
@@ -183,7 +196,7 @@ impl Checker<'_> {
             if span.start < converted.start || converted.end < span.end {
                 warning = warning.label(converted, format!("it {change} here"));
             }
-            self.report(warning);
+            self.context.report(warning);
         }
     }
 
@@ -194,14 +207,18 @@ impl Checker<'_> {
     }
 
     fn add_sources(&self, value: &Expr, out: &mut Sources) {
-        if value.ty != self.names.basic.int {
+        if value.ty != self.context.names.basic.int {
             return;
         }
         match &value.kind {
             ExprKind::Local(local) => out.locals.push(*local),
             ExprKind::Int(_) => {
-                let constant = self.constant_named(self.source.slice(value.span));
-                let known = constant.and_then(|it| self.functions.quotients.constants.get(&it));
+                let module = &self.context.files.part_at(value.span).module;
+                let constant = self
+                    .context
+                    .names
+                    .constant_named(module, self.context.source.slice(value.span));
+                let known = constant.and_then(|it| self.constants.get(&it));
                 out.quotients.extend(known.into_iter().flatten());
             }
             ExprKind::Arithmetic(Arithmetic::Div, left, right) => {
@@ -234,7 +251,7 @@ impl Checker<'_> {
 
     /// The division of an `int` or a duration, unless it is exact or rounds on purpose.
     fn quotient(&self, dividend: &Expr, divisor: &Expr, span: Span) -> Option<Quotient> {
-        let is_of_durations = divisor.ty == self.names.basic.duration;
+        let is_of_durations = divisor.ty == self.context.names.basic.duration;
         let is_harmless = constant_int(divisor).is_some_and(|divisor| {
             let counts_seconds = is_of_durations
                 && constant_int(dividend).is_none()
@@ -256,9 +273,7 @@ impl Checker<'_> {
         let is_multiple = |value: &Expr| self.is_multiple(value, unit);
         match &value.kind {
             _ if let Some(number) = constant_int(value) => divides(number),
-            ExprKind::Local(local) => {
-                self.functions.quotients.whole_days.contains(local) && divides(DAY_US)
-            }
+            ExprKind::Local(local) => self.whole_days.contains(local) && divides(DAY_US),
             ExprKind::Negate(operand) | ExprKind::Sum { body: operand, .. } => is_multiple(operand),
             ExprKind::Arithmetic(Arithmetic::Mul, left, right) => {
                 is_multiple(right) || is_multiple(left)
@@ -266,7 +281,9 @@ impl Checker<'_> {
             ExprKind::Arithmetic(Arithmetic::Add | Arithmetic::Sub, left, right) => {
                 is_multiple(right) && is_multiple(left)
             }
-            _ if let Some("_difference" | "midnight") = self.date_call(value) => divides(DAY_US),
+            _ if let Some("_difference" | "midnight") = self.context.date_call(value) => {
+                divides(DAY_US)
+            }
             _ => {
                 let choices = self.choices(value);
                 !choices.is_empty() && choices.into_iter().all(is_multiple)
@@ -284,7 +301,7 @@ impl Checker<'_> {
             }
             ExprKind::Call(function, arguments)
                 if let ("lesser" | "larger" | "clamped" | "int_abs", true) =
-                    self.function_name_of(*function) =>
+                    self.context.function_name_of(*function) =>
             {
                 let values = arguments.iter().filter_map(|argument| match argument {
                     Argument::Value(value) => Some(value),
@@ -325,8 +342,8 @@ fn is_same(one: &Expr, other: &Expr) -> bool {
 }
 
 /// Collects what each `int` variable is computed from.
-struct Assignments<'c, 'a> {
-    checker: &'c Checker<'a>,
+struct Assignments<'s, 'c> {
+    search: &'s Search<'s, 'c>,
     values: BTreeMap<LocalId, Sources>,
 }
 
@@ -342,7 +359,7 @@ impl Visitor for Assignments<'_, '_> {
             _ => return,
         };
         let sources = self.values.entry(local).or_default();
-        self.checker.add_sources(value, sources);
+        self.search.add_sources(value, sources);
         if let StatementKind::Update {
             operator: Arithmetic::Div,
             place,
@@ -350,7 +367,7 @@ impl Visitor for Assignments<'_, '_> {
         } = &statement.kind
         {
             let old = Expr::local(local, place.ty, place.span);
-            let quotient = self.checker.quotient(&old, value, statement.span);
+            let quotient = self.search.quotient(&old, value, statement.span);
             sources.quotients.extend(quotient);
         }
     }

@@ -1,4 +1,4 @@
-//! Warns of an operation that its constants make fail every time it runs, and of a key that a literal has twice.
+//! Warns of an operation that its constants make fail every time it runs.
 
 use std::collections::BTreeMap;
 
@@ -6,93 +6,49 @@ use pasc_vm::Value;
 use pasc_vm::natives::Native;
 use pasc_vm::types::Type;
 
-use super::checker::Checker;
-use super::scope::Region;
+use super::Context;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
+use crate::typed::annotated::{AnnotatedBody, Code, Note};
 use crate::typed::constant::{constant_bool, constant_int, evaluate};
 use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
 
-impl Checker<'_> {
-    /// Notes an operation that cannot succeed; `problem` says what it does. In a constant, that is an error.
-    pub(super) fn always_fails(&mut self, problem: &str, span: Span) -> Option<()> {
-        if self.scope.region == Region::Constant {
-            return self.reject(Diagnostic::new(
-                &codes::CONSTANT_FAILS,
-                span,
-                format!("this constant {problem}"),
-            ));
-        }
-        self.scope.failing.insert(span, problem.to_owned());
-        Some(())
-    }
-
-    /// Reports the operations of a body that always fail. Tests and attempts may do that on purpose.
-    pub(super) fn warn_of_failures(&mut self, body: &Block) {
-        let mut search = Search {
-            found: std::mem::take(&mut self.scope.failing),
-            exempt: Vec::new(),
-            checker: self,
-        };
-        if search.checker.scope.region == Region::Observer
-            || search
-                .checker
-                .names
-                .module(&search.checker.functions.module)
-                .is_library
+/// Reports the operations of a body that always fail. Tests and attempts may do that on purpose.
+pub(super) fn check(context: &mut Context<'_>, body: &AnnotatedBody) {
+    let (Code::Whole(block), false) = (&body.code, body.is_observer) else {
+        return;
+    };
+    let noted = body.notes.iter().filter_map(|note| match note {
+        Note::Failure(span, problem) => Some((*span, problem.to_string())),
+        _ => None,
+    });
+    let mut search = Search {
+        found: noted.collect(),
+        exempt: Vec::new(),
+        context,
+    };
+    walk::block(&mut search, block);
+    let Search { found, exempt, .. } = search;
+    for (span, problem) in found {
+        if !exempt
+            .iter()
+            .any(|outer| outer.start <= span.start && span.end <= outer.end)
         {
-            return;
-        }
-        walk::block(&mut search, body);
-        let Search { found, exempt, .. } = search;
-        for (span, problem) in found {
-            if !exempt
-                .iter()
-                .any(|outer| outer.start <= span.start && span.end <= outer.end)
-            {
-                let message = format!("this always fails at run time, because it {problem}");
-                self.report(Diagnostic::new(&codes::ALWAYS_FAILS, span, message));
-            }
-        }
-    }
-
-    pub(super) fn warn_of_repeated_keys(&mut self, entries: &[(Expr, Expr)]) {
-        let mut constants: BTreeMap<Value, Span> = BTreeMap::new();
-        let mut variables: BTreeMap<LocalId, Span> = BTreeMap::new();
-        for (key, _) in entries {
-            let first = match key.kind {
-                ExprKind::Local(local) if !self.scope.locals[local.0].changeable => {
-                    *variables.entry(local).or_insert(key.span)
-                }
-                _ => match evaluate(key.small_literal().unwrap_or(key), self.types()) {
-                    Ok(value) => *constants.entry(value).or_insert(key.span),
-                    Err(_) => continue,
-                },
-            };
-            if first != key.span {
-                self.report(
-                    Diagnostic::new(
-                        &codes::REPEATED_KEY,
-                        key.span,
-                        "this key occurs twice, so its first value is dropped",
-                    )
-                    .label(first, "the first entry")
-                    .hint("correct the key, or remove one of the entries"),
-                );
-            }
+            let message = format!("this always fails at run time, because it {problem}");
+            context.report(Diagnostic::new(&codes::ALWAYS_FAILS, span, message));
         }
     }
 }
 
-struct Search<'c, 'a> {
-    checker: &'c Checker<'a>,
+struct Search<'c> {
+    context: &'c Context<'c>,
     found: BTreeMap<Span, String>,
     /// Attempts, and code that a constant condition may switch off, as in `if shards > 0 { key % shards }`.
     exempt: Vec<Span>,
 }
 
-impl Search<'_, '_> {
+impl Search<'_> {
     fn has_constant_condition(&self, arms: &[Arm]) -> bool {
         let mut conditions = arms.iter().flat_map(|arm| &arm.conditions);
         conditions.any(|condition| self.is_constant(&condition.holds))
@@ -107,7 +63,7 @@ impl Search<'_, '_> {
             ExprKind::Not(operand) => self.is_constant(operand),
             _ => {
                 constant_bool(condition).is_some()
-                    || evaluate(condition, self.checker.types()).is_ok()
+                    || evaluate(condition, self.context.types()).is_ok()
             }
         }
     }
@@ -154,7 +110,7 @@ impl Search<'_, '_> {
     }
 
     fn missing_element(&self, collection: &Expr, key: &Expr) -> Option<String> {
-        let types = self.checker.types();
+        let types = self.context.types();
         let is_list = matches!(types.get(collection.ty), Some(Type::List { .. }));
         if is_list && let Some(problem) = negative_index(key) {
             return Some(problem);
@@ -163,7 +119,7 @@ impl Search<'_, '_> {
         let literal = || evaluate(collection, types).ok();
         let evaluated;
         let value = match &collection.kind {
-            ExprKind::Prebuilt(id, _) => self.checker.prebuilt_value(*id)?,
+            ExprKind::Prebuilt(id, _) => self.context.prebuilt_value(*id)?,
             _ => {
                 evaluated = literal()?;
                 &evaluated
@@ -199,7 +155,7 @@ fn bad_range(from: &Expr, to: &Expr) -> Option<String> {
         .or_else(reversed)
 }
 
-impl Visitor for Search<'_, '_> {
+impl Visitor for Search<'_> {
     fn expr(&mut self, expr: &Expr) {
         match &expr.kind {
             ExprKind::If { arms, .. } if self.has_constant_condition(arms) => {
@@ -244,7 +200,7 @@ impl Visitor for Search<'_, '_> {
         for step in &place.path {
             if let PathStep::Index { container, key } = step
                 && matches!(
-                    self.checker.types().get(*container),
+                    self.context.types().get(*container),
                     Some(Type::List { .. })
                 )
             {

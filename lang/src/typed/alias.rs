@@ -1,36 +1,35 @@
 //! `var` in patterns: a name for a part of a variable, through which the part can be changed.
 //!
 //! With `Shape.Circle(var radius)`, `radius` is short for the value that the variable's circle holds. Once something
-//! has replaced the circle, the name cannot be used any more; `replaced_parts.rs` checks that.
+//! has replaced the circle, the name cannot be used any more; `lints/replaced_parts.rs` checks that.
 
 use pasc_vm::types::TypeId;
 
+use super::tree::*;
 use crate::source::Span;
-use crate::syntax::ast::{self, PatternKind};
-use crate::typed::*;
 
 /// A `var` name in a pattern.
 #[derive(Clone, Debug)]
-pub(super) struct PartName {
-    pub(super) alias: Alias,
+pub(crate) struct PartName {
+    pub(crate) alias: Alias,
     /// The variable that holds the value as the pattern saw it.
-    pub(super) subject: LocalId,
+    pub(crate) subject: LocalId,
     /// The guards of earlier arms that do not run for any value that its own arm matches.
-    pub(super) skipped_guards: Vec<Span>,
+    pub(crate) skipped_guards: Vec<Span>,
 }
 
 /// What a name is short for.
 #[derive(Clone, Debug)]
-pub(super) struct Alias {
-    pub(super) root: Root,
-    pub(super) path: Vec<Step>,
+pub(crate) struct Alias {
+    pub(crate) root: Root,
+    pub(crate) path: Vec<Step>,
     /// For each enum on the path: the number of steps to it, and the variant that was matched.
-    pub(super) variants: Vec<(usize, usize)>,
-    pub(super) ty: TypeId,
+    pub(crate) variants: Vec<(usize, usize)>,
+    pub(crate) ty: TypeId,
 }
 
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Step {
+pub(crate) enum Step {
     Field {
         record: TypeId,
         index: usize,
@@ -43,7 +42,7 @@ pub(super) enum Step {
 
 impl Alias {
     /// The parts that lie in these slots of one another.
-    pub(super) fn part(&self, slots: &[(usize, TypeId)]) -> Alias {
+    pub(crate) fn part(&self, slots: &[(usize, TypeId)]) -> Alias {
         let mut part = self.clone();
         for &(index, ty) in slots {
             let record = part.ty;
@@ -54,7 +53,7 @@ impl Alias {
     }
 
     /// What the first steps of the path lead to.
-    pub(super) fn prefix(&self, steps: usize) -> Alias {
+    pub(crate) fn prefix(&self, steps: usize) -> Alias {
         Alias {
             path: self.path[..steps].to_vec(),
             ty: self.path.get(steps).map_or(self.ty, Step::inside),
@@ -63,7 +62,7 @@ impl Alias {
     }
 
     /// Its value.
-    pub(super) fn value(&self, span: Span) -> Expr {
+    pub(crate) fn value(&self, span: Span) -> Expr {
         let mut value = Expr::new(
             match self.root {
                 Root::Local(local) => ExprKind::Local(local),
@@ -85,7 +84,7 @@ impl Alias {
     }
 
     /// The place that changes if it is changed.
-    pub(super) fn place(&self, span: Span) -> Place {
+    pub(crate) fn place(&self, span: Span) -> Place {
         let step = |step: &Step| match *step {
             Step::Field { record, index } => PathStep::Field { record, index },
             Step::Index { container, key } => PathStep::Index {
@@ -118,21 +117,4 @@ impl Step {
 
 fn local((local, ty): (LocalId, TypeId), span: Span) -> Expr {
     Expr::local(local, ty, span)
-}
-
-/// Whether patterns look at the result of `get`. Their `var` names can then be ordinary variables, into which a value can move.
-pub(super) fn is_lookup(subject: &ast::Expr) -> bool {
-    matches!(&subject.kind, ast::ExprKind::Method(_, name, _) if name.text == "get")
-}
-
-/// Whether a pattern has a name through which the value can be changed.
-pub(super) fn has_alias(pattern: &ast::Pattern) -> bool {
-    match &pattern.kind {
-        PatternKind::Var(_) => true,
-        PatternKind::Name(_) | PatternKind::Literal(_) | PatternKind::Range(..) => false,
-        PatternKind::Call(_, parts)
-        | PatternKind::Variant(_, _, parts)
-        | PatternKind::Tuple(parts) => parts.iter().any(has_alias),
-        PatternKind::Record(_, fields) => fields.iter().any(|field| has_alias(&field.1)),
-    }
 }

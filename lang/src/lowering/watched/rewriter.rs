@@ -2,14 +2,15 @@
 
 use pasc_vm::types::TypeId;
 
+use super::Copies;
 use super::build::{Build, List, Shape, Watch};
-use super::{Copies, Findings, WatchedPart};
+use crate::flow::changes::{WatchedPart, WatchedParts, ends};
+use crate::resolve::Names;
 use crate::source::Span;
+use crate::typed::behaviour::keys_of;
+use crate::typed::conditions::unless;
 use crate::typed::rewrite::{self, Operation, Rewriter};
 use crate::typed::*;
-use crate::typing::checker::Checker;
-use crate::typing::evaluation_order::keys_of;
-use crate::typing::replaced_parts::ends;
 
 /// What a body keeps up to date.
 #[derive(Clone)]
@@ -70,7 +71,7 @@ struct Around {
 
 pub(super) struct Watcher<'w, 'c> {
     build: Build<'w, 'c>,
-    findings: &'w Findings,
+    findings: &'w WatchedParts,
     copies: &'w mut Copies,
     watched: Vec<Watched<'w>>,
     /// The variables with flags, in the order in which the code so far has declared them and changed them.
@@ -82,18 +83,14 @@ pub(super) struct Watcher<'w, 'c> {
 
 impl<'w, 'c> Watcher<'w, 'c> {
     pub(super) fn new(
-        checker: &'w mut Checker<'c>,
-        findings: &'w Findings,
+        names: &'w mut Names<'c>,
+        findings: &'w WatchedParts,
         copies: &'w mut Copies,
         body: &'w mut Body,
     ) -> Self {
         let span = body.span;
         Watcher {
-            build: Build {
-                checker,
-                body,
-                span,
-            },
+            build: Build { names, body, span },
             findings,
             copies,
             watched: Vec::new(),
@@ -206,15 +203,13 @@ impl<'w, 'c> Watcher<'w, 'c> {
         for (name, flag) in used {
             let text =
                 format!("the value that `{name}` stands for was replaced after it was matched");
-            let text = Expr::new(
-                ExprKind::Blob(text.into()),
-                build.checker.names.basic.text,
+            let text = Expr::new(ExprKind::Blob(text.into()), build.names.basic.text, span);
+            let check = unless(
+                build.condition(ExprKind::Local(flag)),
+                Some(text),
+                build.names.basic,
                 span,
             );
-            let check =
-                build
-                    .checker
-                    .unless(build.condition(ExprKind::Local(flag)), Some(text), span);
             around.before.push(build.statement(check));
         }
         around
@@ -229,7 +224,7 @@ impl<'w, 'c> Watcher<'w, 'c> {
         match watched {
             Watched::Own(part, flag) => {
                 let build = &self.build;
-                self.changed.push((*flag, build.checker.names.basic.bool));
+                self.changed.push((*flag, build.names.basic.bool));
                 turn(
                     build,
                     &build.own_watch(*flag, &part.alias).1,

@@ -2,18 +2,18 @@
 
 use std::collections::BTreeSet;
 
-use super::flow::{Builder, Initial};
+use super::{Flow, Initial};
 use crate::typed::term::Term;
 use crate::typed::*;
 
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct ExactPath {
-    pub(super) root: Root,
-    pub(super) steps: Vec<ExactStep>,
+pub(crate) struct ExactPath {
+    pub(crate) root: Root,
+    pub(crate) steps: Vec<ExactStep>,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum ExactStep {
+pub(crate) enum ExactStep {
     Field(usize),
     /// A key without a term is not equal to any.
     Key(Option<Term>),
@@ -30,23 +30,23 @@ impl PartialEq for ExactStep {
 }
 
 impl ExactPath {
-    pub(super) fn whole(root: Root) -> ExactPath {
+    pub(crate) fn whole(root: Root) -> ExactPath {
         let steps = Vec::new();
         ExactPath { root, steps }
     }
 
-    pub(super) fn with(mut self, step: ExactStep) -> ExactPath {
+    pub(crate) fn with(mut self, step: ExactStep) -> ExactPath {
         self.steps.push(step);
         self
     }
 
     /// Whether it is the other place, or a part of it.
-    pub(super) fn is_within(&self, other: &ExactPath) -> bool {
+    pub(crate) fn is_within(&self, other: &ExactPath) -> bool {
         self.root == other.root && self.steps.starts_with(&other.steps)
     }
 
     /// The variables that its keys read.
-    pub(super) fn key_variables(&self) -> BTreeSet<Root> {
+    pub(crate) fn key_variables(&self) -> BTreeSet<Root> {
         let terms = self.steps.iter().filter_map(|step| match step {
             ExactStep::Key(term) => term.as_ref(),
             ExactStep::Field(_) => None,
@@ -55,8 +55,8 @@ impl ExactPath {
     }
 }
 
-impl Builder<'_> {
-    pub(super) fn exact(&self, place: &Place) -> ExactPath {
+impl Flow<'_> {
+    pub(crate) fn exact(&self, place: &Place) -> ExactPath {
         let steps = place.path.iter().map(|step| match step {
             PathStep::Field { index, .. } => ExactStep::Field(*index),
             PathStep::Index { key, .. } => self.exact_key(key),
@@ -68,12 +68,12 @@ impl Builder<'_> {
     }
 
     /// After `let name = m.name`, the keys `name` and `m.name` are the same.
-    pub(super) fn exact_key(&self, key: &Expr) -> ExactStep {
+    pub(crate) fn exact_key(&self, key: &Expr) -> ExactStep {
         ExactStep::Key(Term::with(key, &|local| self.definition(local)))
     }
 
     /// Whether a value is a variable that holds another element of the collection in which `element` lies.
-    pub(super) fn is_saved_sibling(&self, value: &Expr, element: &ExactPath) -> bool {
+    pub(crate) fn is_saved_sibling(&self, value: &Expr, element: &ExactPath) -> bool {
         let ExprKind::Local(local) = value.kind else {
             return false;
         };
@@ -113,10 +113,10 @@ impl Builder<'_> {
     }
 
     /// Whether a new variable can be replaced by its value wherever it is a key. The checker's own variables are used at once.
-    pub(super) fn is_definition(&self, local: LocalId, value: &Expr) -> bool {
+    pub(crate) fn is_definition(&self, local: LocalId, value: &Expr) -> bool {
         let is_constant =
-            |root: &Root| matches!(root, Root::Local(it) if !self.scope.locals[it.0].changeable);
-        let known = &self.scope.locals[local.0];
+            |root: &Root| matches!(root, Root::Local(it) if !self.body.locals[it.0].changeable);
+        let known = &self.body.locals[local.0];
         !known.changeable
             && Term::with(value, &|local| self.definition(local))
                 .is_some_and(|term| known.is_hidden() || term.reads.iter().all(is_constant))

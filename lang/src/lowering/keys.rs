@@ -7,15 +7,15 @@ use std::collections::BTreeSet;
 
 use pasc_vm::types::{TypeId, TypeTable};
 
-use super::rewrite::{self, Rewriter};
-use super::term::Term;
-use super::tree::*;
-use super::walk::{self, Visitor};
+use crate::typed::rewrite::{self, Rewriter};
+use crate::typed::term::Term;
+use crate::typed::walk::{self, Visitor};
+use crate::typed::*;
 
 /// How many statements after a lookup are searched for its store.
 const MAX_DISTANCE: usize = 32;
 
-pub(crate) fn name_repeated_keys(module: &mut Module, int: TypeId) {
+pub(super) fn name_repeated_keys(module: &mut Module, int: TypeId) {
     let effects: Vec<Effects> = module
         .functions
         .iter()

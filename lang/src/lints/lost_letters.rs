@@ -8,8 +8,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use pasc_vm::Value;
 use pasc_vm::natives::Native;
 use pasc_vm::program::marks::Marks;
+use pasc_vm::types::TypeTable;
 
-use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes, is_one_slip_from};
 use crate::source::Span;
 use crate::typed::walk::{self, Visitor};
@@ -187,79 +187,80 @@ impl Visitor for Receivers<'_> {
     }
 }
 
-impl Checker<'_> {
-    pub(super) fn warn_of_lost_letters(&mut self, module: &Module, marks: &Marks) {
-        for owner in marks.mailboxes.keys() {
-            self.warn_of_answers(module, marks, owner);
-        }
-        if !marks.mailboxes.is_empty() {
-            self.warn_of_misspelt_receivers(module, marks);
-        }
+pub(super) fn check(module: &Module, marks: &Marks, types: &TypeTable) -> Vec<Diagnostic> {
+    let mut found = Vec::new();
+    for owner in marks.mailboxes.keys() {
+        warn_of_answers(module, marks, types, owner, &mut found);
     }
+    if !marks.mailboxes.is_empty() {
+        warn_of_misspelt_receivers(module, marks, &mut found);
+    }
+    found
+}
 
-    fn warn_of_answers(&mut self, module: &Module, marks: &Marks, owner: &str) {
-        let (mut callers, mut taken) = (BTreeMap::new(), BTreeSet::new());
-        let mut search = Unanswered {
-            module,
-            owner,
-            letters: BTreeSet::new(),
-            functions: BTreeMap::new(),
-            has_returned: false,
+fn warn_of_answers(
+    module: &Module,
+    marks: &Marks,
+    types: &TypeTable,
+    owner: &str,
+    out: &mut Vec<Diagnostic>,
+) {
+    let (mut callers, mut taken) = (BTreeMap::new(), BTreeSet::new());
+    let mut search = Unanswered {
+        module,
+        owner,
+        letters: BTreeSet::new(),
+        functions: BTreeMap::new(),
+        has_returned: false,
+    };
+    for handler in &module.handlers {
+        let Event::Message(message) = handler.event else {
+            continue;
         };
-        for handler in &module.handlers {
-            let Event::Message(message) = handler.event else {
-                continue;
-            };
-            let name = self
-                .types()
-                .name(module.messages[message.0 as usize].record);
-            let guard = handler
-                .guard
-                .as_ref()
-                .and_then(|it| it.block.value.as_ref());
-            let applies = guard.map_or(Some(true), |it| search.truth(it));
-            if !marks.internal.contains(&name)
-                && !taken.contains(&message)
-                && applies != Some(false)
-            {
-                search.block(&handler.body.block);
-            }
-            // Later handlers never get this caller's message.
-            taken.extend((applies == Some(true)).then_some(message));
-            for letter in std::mem::take(&mut search.letters) {
-                callers.entry(letter).or_insert_with(|| name.clone());
-            }
+        let name = types.name(module.messages[message.0 as usize].record);
+        let guard = handler
+            .guard
+            .as_ref()
+            .and_then(|it| it.block.value.as_ref());
+        let applies = guard.map_or(Some(true), |it| search.truth(it));
+        if !marks.internal.contains(&name) && !taken.contains(&message) && applies != Some(false) {
+            search.block(&handler.body.block);
         }
-        for (letter, name) in callers {
-            let message = format!(
-                "if `{owner}` itself calls `{name}`, this letter becomes the answer, and never reaches its mailbox"
-            );
-            let hint = format!(
-                "send the answer first, as in `reply Done` with `message Done`. If `{owner}` never makes this call, add `when sender != \"{owner}\"`"
-            );
-            self.report(Diagnostic::new(&codes::LETTER_AS_ANSWER, letter, message).hint(hint));
+        // Later handlers never get this caller's message.
+        taken.extend((applies == Some(true)).then_some(message));
+        for letter in std::mem::take(&mut search.letters) {
+            callers.entry(letter).or_insert_with(|| name.clone());
         }
     }
+    for (letter, name) in callers {
+        let message = format!(
+            "if `{owner}` itself calls `{name}`, this letter becomes the answer, and never reaches its mailbox"
+        );
+        let hint = format!(
+            "send the answer first, as in `reply Done` with `message Done`. If `{owner}` never makes this call, add `when sender != \"{owner}\"`"
+        );
+        out.push(Diagnostic::new(&codes::LETTER_AS_ANSWER, letter, message).hint(hint));
+    }
+}
 
-    fn warn_of_misspelt_receivers(&mut self, module: &Module, marks: &Marks) {
-        let found = BTreeSet::new();
-        let mut receivers = Receivers { module, found };
-        let functions = module.functions.iter().map(|it| &it.body);
-        for body in module.handlers.iter().map(|it| &it.body).chain(functions) {
-            walk::block(&mut receivers, &body.block);
-        }
-        for (span, receiver) in receivers.found {
-            let mut owners = marks.mailboxes.keys();
-            if !marks.mailboxes.contains_key(&receiver)
-                && let Some(owner) = owners.find(|it| is_one_slip_from(&receiver, it))
-            {
-                let message =
-                    format!("`{receiver}` has no reliable mailbox, so its letters can be dropped");
-                let hint = format!(
-                    "did you mean `{owner}`? If not, declare `reliable mailbox \"{receiver}\"` too, or rename one of them"
-                );
-                self.report(Diagnostic::new(&codes::MISSPELT_RECEIVER, span, message).hint(hint));
-            }
+fn warn_of_misspelt_receivers(module: &Module, marks: &Marks, out: &mut Vec<Diagnostic>) {
+    let found = BTreeSet::new();
+    let mut receivers = Receivers { module, found };
+    let functions = module.functions.iter().map(|it| &it.body);
+    for body in module.handlers.iter().map(|it| &it.body).chain(functions) {
+        walk::block(&mut receivers, &body.block);
+    }
+    for (span, receiver) in receivers.found {
+        let mut owners = marks.mailboxes.keys();
+        if !marks.mailboxes.contains_key(&receiver)
+            && let Some(owner) = owners.find(|it| is_one_slip_from(&receiver, it))
+        {
+            let message =
+                format!("`{receiver}` has no reliable mailbox, so its letters can be dropped");
+            let hint = format!(
+                "did you mean `{owner}`? If not, declare `reliable mailbox \"{receiver}\"` too, or rename one of them"
+            );
+            out.push(Diagnostic::new(&codes::MISSPELT_RECEIVER, span, message).hint(hint));
         }
     }
 }

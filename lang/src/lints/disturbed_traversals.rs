@@ -8,20 +8,17 @@ use std::ops::Range;
 
 use pasc_vm::types::Type;
 
-use super::alias;
-use super::bodies::BodyFlow;
-use super::checker::Checker;
-use super::exact::{ExactPath, ExactStep};
-use super::flow::{Builder, ChangeKind, Event, Graph, Path, Step, Store, Target};
-use super::replaced_parts::{Change, Summaries, changes, ends};
-use super::stale_copies::{may_meet, reaches};
+use super::Context;
 use crate::diagnostics::{Diagnostic, codes};
+use crate::flow::changes::{Change, Summaries, changes, ends, may_meet, reaches, summaries_by};
+use crate::flow::exact::{ExactPath, ExactStep};
+use crate::flow::{ChangeKind, Event, Flow, Graph, Path, Step, Store, Target};
 use crate::source::Span;
 use crate::typed::*;
 
 /// Code that goes over a collection in a variable.
 #[derive(Debug)]
-pub(super) struct Traversal {
+struct Traversal {
     path: Path,
     exact: ExactPath,
     /// Where the collection is named.
@@ -37,64 +34,67 @@ enum Kind {
     Rebuild(Range<usize>),
 }
 
-impl Checker<'_> {
-    pub(super) fn traversals(&self, body: &Builder<'_>) -> Vec<Traversal> {
-        let loops = body
-            .clauses
-            .iter()
-            .filter_map(|clause| in_place(body, clause));
-        let rebuilds = body
-            .stores
-            .iter()
-            .filter_map(|store| self.rebuild(body, store));
-        loops.chain(rebuilds).collect()
-    }
+fn traversals(context: &Context<'_>, flow: &Flow<'_>) -> Vec<Traversal> {
+    let loops = flow
+        .clauses
+        .iter()
+        .filter_map(|clause| in_place(flow, clause));
+    let rebuilds = flow
+        .stores
+        .iter()
+        .filter_map(|store| rebuild(context, flow, store));
+    loops.chain(rebuilds).collect()
+}
 
-    fn rebuild(&self, body: &Builder<'_>, store: &Store<'_>) -> Option<Traversal> {
-        let ty = self.types().get(store.place.ty)?;
-        let is_collection = matches!(ty, Type::List { .. }) || ty.entries().is_some();
-        is_collection.then(|| Traversal {
-            path: body.path(store.place),
-            exact: body.exact(store.place),
-            span: store.place.span,
-            kind: Kind::Rebuild(store.first_node..store.node),
-        })
-    }
+fn rebuild(context: &Context<'_>, flow: &Flow<'_>, store: &Store<'_>) -> Option<Traversal> {
+    let ty = context.types().get(store.place.ty)?;
+    let is_collection = matches!(ty, Type::List { .. }) || ty.entries().is_some();
+    is_collection.then(|| Traversal {
+        path: flow.path(store.place),
+        exact: flow.exact(store.place),
+        span: store.place.span,
+        kind: Kind::Rebuild(store.first_node..store.node),
+    })
+}
 
-    pub(super) fn warn_of_disturbed_traversals(&mut self, bodies: &[BodyFlow]) {
-        let traversals = || {
-            let all = bodies
-                .iter()
-                .flat_map(|body| body.traversals.iter().map(move |it| (body, it)));
-            all.filter(|(body, traversal)| !traversal.nodes(&body.graph).is_empty())
-        };
-        let roots: BTreeSet<Root> = traversals().map(|it| it.1.path.root).collect();
-        if roots.is_empty() {
-            return;
-        }
-        let summaries = self.summaries_by(bodies, &roots, changes_and_moves);
-        for (body, traversal) in traversals() {
-            let mut events = traversal
-                .nodes(&body.graph)
-                .into_iter()
-                .map(|node| &body.graph.nodes[node].event);
-            if let Some(span) = events.find_map(|event| traversal.disturbance(event, &summaries)) {
-                self.report(traversal.warning(span, self.source.slice(traversal.span)));
+pub(super) fn check(context: &mut Context<'_>, flows: &[Flow<'_>]) {
+    let mut all = Vec::new();
+    for flow in flows.iter().filter(|flow| !flow.body.is_library) {
+        for traversal in traversals(context, flow) {
+            if !traversal.nodes(&flow.graph).is_empty() {
+                all.push((flow, traversal));
             }
+        }
+    }
+    let roots: BTreeSet<Root> = all
+        .iter()
+        .map(|(_, traversal)| traversal.path.root)
+        .collect();
+    if roots.is_empty() {
+        return;
+    }
+    let summaries = summaries_by(context.instances, flows, &roots, changes_and_moves);
+    for (flow, traversal) in all {
+        let mut events = traversal
+            .nodes(&flow.graph)
+            .into_iter()
+            .map(|node| &flow.graph.nodes[node].event);
+        if let Some(span) = events.find_map(|event| traversal.disturbance(event, &summaries)) {
+            context.report(traversal.warning(span, context.source.slice(traversal.span)));
         }
     }
 }
 
 /// The list of a `for var` loop.
-fn in_place(body: &Builder<'_>, clause: &Clause) -> Option<Traversal> {
+fn in_place(flow: &Flow<'_>, clause: &Clause) -> Option<Traversal> {
     let (Source::Range(_, end), Some(index)) = (&clause.source, clause.key) else {
         return None;
     };
     let ExprKind::ListLen(list) = &end.kind else {
         return None;
     };
-    let mut aliases = body
-        .scope
+    let mut aliases = flow
+        .body
         .locals
         .iter()
         .filter_map(|local| local.alias.as_ref());
@@ -108,8 +108,8 @@ fn in_place(body: &Builder<'_>, clause: &Clause) -> Option<Traversal> {
     })?;
     let place = list_alias.place(list.span);
     Some(Traversal {
-        path: body.path(&place),
-        exact: body.exact(&place),
+        path: flow.path(&place),
+        exact: flow.exact(&place),
         span: list.span,
         kind: Kind::InPlace(index),
     })

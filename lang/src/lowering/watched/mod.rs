@@ -9,38 +9,14 @@
 mod build;
 mod rewriter;
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 
-use super::alias::Alias;
-use super::checker::Checker;
-use super::function::MAX_FUNCTIONS;
-use super::replaced_parts::Summaries;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::source::Span;
+use crate::flow::changes::WatchedParts;
+use crate::resolve::Names;
 use crate::typed::*;
 use build::Shape;
 use rewriter::Watcher;
-
-/// What `replaced_parts.rs` has found out.
-#[derive(Debug, Default)]
-pub(super) struct Findings {
-    /// By the span of their body, for each instance of it.
-    pub(super) parts: BTreeMap<Span, VecDeque<Vec<WatchedPart>>>,
-    pub(super) summaries: Summaries,
-    /// The assignments that replace nothing, such as `xs = xs + ys`.
-    pub(super) updates: BTreeSet<Span>,
-}
-
-#[derive(Debug)]
-pub(super) struct WatchedPart {
-    pub(super) name: String,
-    /// The way to the part, up to the last step that can cease to exist.
-    pub(super) alias: Alias,
-    pub(super) subject: LocalId,
-    pub(super) uses: BTreeSet<Span>,
-    /// The calls and changes that may replace it.
-    pub(super) causes: BTreeSet<Span>,
-}
 
 /// The copies of functions that take watches. They are numbered after the program's own functions.
 struct Copies {
@@ -73,42 +49,42 @@ impl Copies {
     }
 }
 
-impl Checker<'_> {
-    pub(super) fn watch_parts(&mut self, module: &mut Module) -> Option<()> {
-        let mut findings = std::mem::take(&mut self.functions.watched);
-        let mut copies = Copies {
-            first: module.functions.len(),
-            all: Vec::new(),
-        };
-        for body in bodies(module) {
-            let parts = findings
-                .parts
-                .get_mut(&body.span)
-                .and_then(VecDeque::pop_front);
-            if let Some(parts) = parts.filter(|it| !it.is_empty()) {
-                Watcher::new(self, &findings, &mut copies, body).watch_own(&parts)?;
-            }
+pub(super) fn watch_parts(
+    names: &mut Names<'_>,
+    module: &mut Module,
+    mut findings: WatchedParts,
+) -> Option<()> {
+    let mut copies = Copies {
+        first: module.functions.len(),
+        all: Vec::new(),
+    };
+    for body in bodies(module) {
+        let parts = findings
+            .parts
+            .get_mut(&body.span)
+            .and_then(VecDeque::pop_front);
+        if let Some(parts) = parts.filter(|it| !it.is_empty()) {
+            Watcher::new(names, &findings, &mut copies, body).watch_own(&parts)?;
         }
-        // A copy can ask for further ones.
-        while let Some((base, shape)) = copies
-            .all
-            .get(module.functions.len() - copies.first)
-            .cloned()
-        {
-            let mut function = module.functions[base.0].clone();
-            if module.functions.len() >= 2 * MAX_FUNCTIONS {
-                let message = "too many `var` names in patterns need a check at run time";
-                let error =
-                    Diagnostic::new(&codes::TOO_MANY_DECLARATIONS, function.body.span, message);
-                return self.reject(error.hint("fix some of the warnings W0011"));
-            }
-            let watches = Watcher::new(self, &findings, &mut copies, &mut function.body)
-                .watch_for_caller(shape)?;
-            function.parameters.push(watches);
-            module.functions.push(function);
-        }
-        Some(())
     }
+    // A copy can ask for further ones.
+    while let Some((base, shape)) = copies
+        .all
+        .get(module.functions.len() - copies.first)
+        .cloned()
+    {
+        let mut function = module.functions[base.0].clone();
+        if module.functions.len() >= 2 * MAX_FUNCTIONS {
+            let message = "too many `var` names in patterns need a check at run time";
+            let error = Diagnostic::new(&codes::TOO_MANY_DECLARATIONS, function.body.span, message);
+            return names.reject(error.hint("fix some of the warnings W0011"));
+        }
+        let watches = Watcher::new(names, &findings, &mut copies, &mut function.body)
+            .watch_for_caller(shape)?;
+        function.parameters.push(watches);
+        module.functions.push(function);
+    }
+    Some(())
 }
 
 fn bodies(module: &mut Module) -> impl Iterator<Item = &mut Body> {

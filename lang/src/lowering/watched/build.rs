@@ -2,12 +2,12 @@
 
 use pasc_vm::types::{Type, TypeId};
 
+use crate::flow;
+use crate::resolve::Names;
 use crate::source::Span;
+use crate::typed::alias::{self, Alias};
+use crate::typed::conditions::all_of;
 use crate::typed::*;
-use crate::typing::alias::{self, Alias};
-use crate::typing::checker::Checker;
-use crate::typing::flow;
-use crate::typing::pattern::all_of;
 
 /// The way to a watched part, without the values of its keys.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -69,7 +69,7 @@ pub(super) struct List {
 
 /// Builds code in a body.
 pub(super) struct Build<'b, 'c> {
-    pub(super) checker: &'b mut Checker<'c>,
+    pub(super) names: &'b mut Names<'c>,
     pub(super) body: &'b mut Body,
     /// Where the new code seems to stand.
     pub(super) span: Span,
@@ -95,11 +95,11 @@ impl Build<'_, '_> {
     }
 
     pub(super) fn condition(&self, kind: ExprKind) -> Expr {
-        Expr::new(kind, self.checker.names.basic.bool, self.span)
+        Expr::new(kind, self.names.basic.bool, self.span)
     }
 
     pub(super) fn int(&self, kind: ExprKind) -> Expr {
-        Expr::new(kind, self.checker.names.basic.int, self.span)
+        Expr::new(kind, self.names.basic.int, self.span)
     }
 
     pub(super) fn compare(&self, comparison: Comparison, left: &Expr, right: &Expr) -> Expr {
@@ -141,23 +141,16 @@ impl Build<'_, '_> {
                 }
             }
         }
-        let (root, flag) = (
-            alias.root,
-            self.variable(flag, self.checker.names.basic.bool),
-        );
+        let (root, flag) = (alias.root, self.variable(flag, self.names.basic.bool));
         (Shape { root, steps }, Watch { flag, keys })
     }
 
     pub(super) fn list(&mut self, local: LocalId, shape: &Shape) -> Option<List> {
-        let bool = self.checker.names.basic.bool;
+        let bool = self.names.basic.bool;
         let mut elements = Vec::from_iter([bool].into_iter().chain(shape.key_types()));
         elements.resize(elements.len().max(2), bool);
-        let entry = self
-            .checker
-            .names
-            .intern(Type::Tuple { elements }, self.span)?;
+        let entry = self.names.intern(Type::Tuple { elements }, self.span)?;
         let ty = self
-            .checker
             .names
             .intern(Type::List { element: entry }, self.span)?;
         Some(List { local, ty, entry })
@@ -187,7 +180,7 @@ impl Build<'_, '_> {
             list.entry,
             self.span,
         );
-        let ty = self.checker.types().fields(list.entry)[part].ty;
+        let ty = self.names.types.fields(list.entry)[part].ty;
         Expr::new(ExprKind::Field(entry.into(), part), ty, self.span)
     }
 
@@ -209,7 +202,7 @@ impl Build<'_, '_> {
                     PathStep::Index { container, key },
                     PathStep::Field { record, index: 0 },
                 ],
-                ..self.variable(list.local, self.checker.names.basic.bool)
+                ..self.variable(list.local, self.names.basic.bool)
             },
         };
         let clause = Clause {
@@ -230,7 +223,7 @@ impl Build<'_, '_> {
         let tests = pairs.map(|(key, watched)| self.compare(Comparison::Equal, key, watched));
         let is_hit = all_of(
             tests.chain(also).collect(),
-            self.checker.names.basic.bool,
+            self.names.basic.bool,
             self.span,
         );
         let clear = self.statement(StatementKind::Assign {

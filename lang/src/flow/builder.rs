@@ -1,194 +1,60 @@
-//! The flow graph of a body: what it reads, changes and calls, in the order in which that happens.
-//!
-//! The graph has every path that the code can take, and some that it cannot. `replaced_parts.rs` and `lost_changes.rs` search it
-//! backwards, so a node knows only its predecessors.
+//! Builds the flow graph of a body.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::RangeInclusive;
 
-use super::alias;
-use super::evaluation_order::has_effects;
-use super::exact::ExactPath;
-use super::scope::Scope;
+use super::graph::{ChangeKind, Event, Graph, Node, Sink, Step, Target};
+use super::{Flow, Initial, Store};
 use crate::source::Span;
+use crate::typed::annotated::AnnotatedBody;
+use crate::typed::behaviour::has_effects;
 use crate::typed::*;
 
-/// A variable, or a part of one.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Path {
-    pub(super) root: Root,
-    pub(super) steps: Vec<Step>,
-    /// The first step whose key is that of a loop, with the loop's variable. Each turn of that loop has another key.
-    pub(super) turn: Option<(usize, LocalId)>,
-}
-
-impl Path {
-    fn whole(root: Root) -> Path {
-        Path {
-            root,
-            steps: Vec::new(),
-            turn: None,
+impl<'b> Flow<'b> {
+    /// `None` if the body has no code, or is no part of the program.
+    pub(crate) fn of(body: &'b AnnotatedBody) -> Option<Self> {
+        if body.trial_instances.is_some() {
+            return None;
         }
-    }
-}
-
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Step {
-    Field(usize),
-    /// A key or index, with its bytes if it is a literal.
-    Key(Option<Vec<u8>>),
-    /// After a key: only whether it is there.
-    Presence,
-}
-
-/// How a path changes.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum ChangeKind {
-    /// It gets a new value.
-    Replace,
-    /// An operator changes it. A list keeps the elements that it has.
-    Update,
-    /// The collection gets an element, and keeps the others where they are.
-    Grow,
-    /// The path ends in a key that is removed, or in an index whose element may be removed or moved.
-    Remove,
-}
-
-/// A place that a statement or expression changes.
-#[derive(Clone, Debug)]
-pub(super) struct Target {
-    pub(super) path: Path,
-    /// The place, without a key that is removed from it.
-    pub(super) exact: ExactPath,
-    pub(super) span: Span,
-    /// The statement or expression that changes it.
-    pub(super) whole: Span,
-    /// The code uses a value that the change returns, such as the element of `pop()`.
-    pub(super) is_value: bool,
-    /// It is an element that gets the value of another one, which a variable has saved.
-    pub(super) is_swap: bool,
-}
-
-#[derive(Debug)]
-pub(super) enum Event {
-    /// Paths meet, begin or end.
-    Join,
-    /// A variable is declared. The key of a loop is declared right after the loop's head.
-    Bind(LocalId),
-    Read(Path),
-    /// A `var` name from a pattern is read or changed.
-    Use(LocalId, Span),
-    Change(ChangeKind, Target),
-    /// A call, with the places that it gets by the number of their parameter.
-    Call(FunctionId, Vec<(usize, Target)>, Span),
-}
-
-/// Where a value goes.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Sink {
-    Variable(Root),
-    Argument(FunctionId),
-    Result,
-    Message,
-}
-
-#[derive(Debug)]
-pub(super) struct Node {
-    pub(super) event: Event,
-    /// For a read, where the value, or something computed from it, may go.
-    pub(super) sinks: Vec<Sink>,
-    previous: Vec<usize>,
-}
-
-#[derive(Debug)]
-pub(super) struct Graph {
-    pub(super) nodes: Vec<Node>,
-    /// The node at which the body ends, if it does.
-    pub(super) exit: Option<usize>,
-}
-
-impl Graph {
-    /// The nodes of each loop that begins after a variable is declared.
-    pub(super) fn loops_after(&self, local: LocalId) -> Vec<RangeInclusive<usize>> {
-        let start = self.declaration(local).unwrap_or(self.nodes.len());
-        (start..self.nodes.len())
-            .filter_map(|head| self.loop_at(head))
-            .collect()
-    }
-
-    /// The nodes of the loop that has this head.
-    pub(super) fn loop_at(&self, head: usize) -> Option<RangeInclusive<usize>> {
-        let last = *self.nodes[head].previous.iter().max()?;
-        (last >= head).then_some(head..=last)
-    }
-
-    fn declaration(&self, local: LocalId) -> Option<usize> {
-        self.nodes
-            .iter()
-            .position(|node| matches!(node.event, Event::Bind(it) if it == local))
-    }
-
-    /// The last node before the loop with this key.
-    pub(super) fn before_loop(&self, key: LocalId) -> Option<usize> {
-        let head = self.declaration(key)? - 1;
-        self.nodes[head].previous.first().copied()
-    }
-
-    /// The nodes of the loop with this key after which it can have another turn.
-    pub(super) fn before_next_turn(&self, key: LocalId) -> Vec<usize> {
-        let Some(start) = self.declaration(key) else {
-            return Vec::new();
+        let block = body.finished_block()?;
+        let entry = Node {
+            event: Event::Join,
+            sinks: Vec::new(),
+            previous: Vec::new(),
         };
-        let mut seen = BTreeSet::from_iter(self.before_loop(key));
-        self.search(
-            start - 1,
-            &mut seen,
-            |event| !matches!(event, Event::Bind(it) if *it == key),
-        );
-        seen.into_iter().filter(|node| *node > start).collect()
+        let flow = Flow {
+            body,
+            function: if body.is_complete() {
+                body.function
+            } else {
+                None
+            },
+            graph: Graph {
+                nodes: vec![entry],
+                exit: None,
+            },
+            initial: BTreeMap::new(),
+            defined: BTreeSet::new(),
+            stores: Vec::new(),
+            clauses: Vec::new(),
+            loop_keys: BTreeSet::new(),
+        };
+        let mut builder = Builder {
+            flow,
+            current: Some(0),
+            loops: Vec::new(),
+            returns: Vec::new(),
+            sinks: vec![Sink::Result],
+        };
+        builder.block(block);
+        let returns = std::mem::take(&mut builder.returns);
+        builder.join(returns);
+        builder.flow.graph.exit = builder.current;
+        Some(builder.flow)
     }
-
-    /// Walks backwards from `start`, and adds the nodes before it to `seen`. It does not go beyond a node that was
-    /// seen before, or for which `passes` returns false.
-    pub(super) fn search(
-        &self,
-        start: usize,
-        seen: &mut BTreeSet<usize>,
-        mut passes: impl FnMut(&Event) -> bool,
-    ) {
-        let mut open = vec![start];
-        while let Some(node) = open.pop() {
-            for &previous in &self.nodes[node].previous {
-                if seen.insert(previous) && passes(&self.nodes[previous].event) {
-                    open.push(previous);
-                }
-            }
-        }
-    }
 }
 
-/// What a variable starts as.
-#[derive(Clone, Copy)]
-pub(super) enum Initial<'b> {
-    Value(&'b Expr),
-    /// The element of a list, or the value of a map, in a loop.
-    Element(&'b Clause),
-}
-
-/// An assignment, or an insertion into a map.
-pub(super) struct Store<'b> {
-    /// Where the code for the value begins.
-    pub(super) first_node: usize,
-    pub(super) node: usize,
-    pub(super) span: Span,
-    pub(super) place: &'b Place,
-    pub(super) value: &'b Expr,
-    pub(super) is_insert: bool,
-}
-
-/// Builds the graph of a body.
-pub(super) struct Builder<'b> {
-    nodes: Vec<Node>,
+struct Builder<'b> {
+    flow: Flow<'b>,
     /// The last node, unless control does not get here.
     current: Option<usize>,
     /// The head of each loop around the code, and the nodes that leave it.
@@ -196,76 +62,18 @@ pub(super) struct Builder<'b> {
     returns: Vec<usize>,
     /// Where the value of the current expression goes.
     sinks: Vec<Sink>,
-    pub(super) scope: &'b Scope,
-    pub(super) initial: BTreeMap<LocalId, Initial<'b>>,
-    /// The variables that stand for their values in keys; see `exact.rs`.
-    pub(super) defined: BTreeSet<LocalId>,
-    pub(super) stores: Vec<Store<'b>>,
-    /// The clauses of all loops and comprehensions.
-    pub(super) clauses: Vec<&'b Clause>,
-    /// The variables of loops that have another value in each turn.
-    loop_keys: BTreeSet<LocalId>,
 }
 
 impl<'b> Builder<'b> {
-    /// Goes through a body that was checked in `scope`.
-    pub(super) fn new(body: &'b Block, scope: &'b Scope) -> Self {
-        let entry = Node {
-            event: Event::Join,
-            sinks: Vec::new(),
-            previous: Vec::new(),
-        };
-        let mut builder = Builder {
-            nodes: vec![entry],
-            current: Some(0),
-            loops: Vec::new(),
-            returns: Vec::new(),
-            sinks: vec![Sink::Result],
-            scope,
-            initial: BTreeMap::new(),
-            defined: BTreeSet::new(),
-            stores: Vec::new(),
-            clauses: Vec::new(),
-            loop_keys: BTreeSet::new(),
-        };
-        builder.block(body);
-        builder
-    }
-
-    pub(super) fn finish(mut self) -> Graph {
-        let returns = std::mem::take(&mut self.returns);
-        self.join(returns);
-        Graph {
-            nodes: self.nodes,
-            exit: self.current,
-        }
-    }
-
-    /// The step for a key.
-    pub(super) fn key(&self, key: &Expr) -> Step {
-        Step::Key(match &key.kind {
-            ExprKind::Int(number) => Some(number.to_le_bytes().into()),
-            ExprKind::Blob(bytes) => Some(bytes.clone()),
-            ExprKind::Local(local)
-                if !self.scope.locals[local.0].changeable
-                    && let Some(Initial::Value(value)) = self.initial.get(local)
-                    && !matches!(value.kind, ExprKind::Local(_)) =>
-            {
-                return self.key(value);
-            }
-            _ => None,
-        })
-    }
-
     fn add(&mut self, event: Event) {
         if let Some(current) = self.current {
             let previous = vec![current];
-            self.current = Some(self.nodes.len());
+            self.current = Some(self.flow.graph.nodes.len());
             let sinks = match event {
                 Event::Read(_) => self.sinks.clone(),
                 _ => Vec::new(),
             };
-            self.nodes.push(Node {
+            self.flow.graph.nodes.push(Node {
                 event,
                 sinks,
                 previous,
@@ -276,9 +84,9 @@ impl<'b> Builder<'b> {
     /// Continues where the current path meets those that end in `others`.
     fn join(&mut self, others: impl IntoIterator<Item = usize>) {
         let previous: Vec<usize> = others.into_iter().chain(self.current).collect();
-        self.current = (!previous.is_empty()).then_some(self.nodes.len());
+        self.current = (!previous.is_empty()).then_some(self.flow.graph.nodes.len());
         let event = Event::Join;
-        self.nodes.push(Node {
+        self.flow.graph.nodes.push(Node {
             event,
             sinks: Vec::new(),
             previous,
@@ -295,10 +103,10 @@ impl<'b> Builder<'b> {
         self.with_sinks(vec![Sink::Variable(Root::Local(local))], |it| {
             it.expr(value)
         });
-        if self.is_definition(local, value) {
-            self.defined.insert(local);
+        if self.flow.is_definition(local, value) {
+            self.flow.defined.insert(local);
         }
-        self.initial.insert(local, Initial::Value(value));
+        self.flow.initial.insert(local, Initial::Value(value));
         self.add(Event::Bind(local));
     }
 
@@ -379,14 +187,14 @@ impl<'b> Builder<'b> {
         // `x = x + y` reads `x` no more than `x += y` does.
         if let ExprKind::Arithmetic(_, left, right) = &value.kind
             && !has_effects(value, |_| false)
-            && self.path_of(left) == Some(self.path(place))
+            && self.flow.path_of(left) == Some(self.flow.path(place))
             && !matches!(place.path.last(), Some(PathStep::Index { .. }))
         {
             self.locate(left);
             self.expr(right);
             return self.change(ChangeKind::Update, place, None, span, false);
         }
-        let first_node = self.nodes.len();
+        let first_node = self.flow.graph.nodes.len();
         self.expr(value);
         self.keys(&place.path);
         self.store(place, value, span, first_node, false);
@@ -395,11 +203,11 @@ impl<'b> Builder<'b> {
     fn put(&mut self, place: &'b Place, value: &'b Expr, span: Span) {
         let (before, last) = place.path.split_at(place.path.len() - 1);
         self.keys(last);
-        let first_node = self.nodes.len();
+        let first_node = self.flow.graph.nodes.len();
         self.expr(value);
         self.keys(before);
         if let [PathStep::Index { container, .. }] = last
-            && self.scope.added_keys.contains(&span)
+            && self.flow.body.added_keys.contains(&span)
         {
             let map = Place {
                 path: before.to_vec(),
@@ -422,9 +230,9 @@ impl<'b> Builder<'b> {
         is_insert: bool,
     ) {
         let mut target = self.target(place, span, false);
-        target.is_swap = self.is_saved_sibling(value, &target.exact);
+        target.is_swap = self.flow.is_saved_sibling(value, &target.exact);
         self.add(Event::Change(ChangeKind::Replace, target));
-        self.stores.extend(self.current.map(|node| Store {
+        self.flow.stores.extend(self.current.map(|node| Store {
             first_node,
             node,
             span,
@@ -483,8 +291,8 @@ impl<'b> Builder<'b> {
     fn target(&mut self, place: &Place, whole: Span, is_value: bool) -> Target {
         self.use_alias(place.span);
         Target {
-            path: self.path(place),
-            exact: self.exact(place),
+            path: self.flow.path(place),
+            exact: self.flow.exact(place),
             span: place.span,
             whole,
             is_value,
@@ -493,48 +301,9 @@ impl<'b> Builder<'b> {
     }
 
     fn use_alias(&mut self, span: Span) {
-        if let Some(&alias) = self.scope.alias_uses.get(&span) {
+        if let Some(&alias) = self.flow.body.alias_uses.get(&span) {
             self.add(Event::Use(alias, span));
         }
-    }
-
-    pub(super) fn path(&self, place: &Place) -> Path {
-        let mut path = Path::whole(place.root);
-        for step in &place.path {
-            match step {
-                PathStep::Field { index, .. } => path.steps.push(Step::Field(*index)),
-                PathStep::Index { key, .. } => self.add_key(&mut path, key),
-            }
-        }
-        path
-    }
-
-    /// The variable, or the part of one, that an expression is.
-    pub(super) fn path_of(&self, expr: &Expr) -> Option<Path> {
-        let mut path;
-        match &expr.kind {
-            ExprKind::Local(local) => path = Path::whole(Root::Local(*local)),
-            ExprKind::State(state) => path = Path::whole(Root::State(*state)),
-            ExprKind::Field(base, index) => {
-                path = self.path_of(base)?;
-                path.steps.push(Step::Field(*index));
-            }
-            ExprKind::Index(base, key) => {
-                path = self.path_of(base)?;
-                self.add_key(&mut path, key);
-            }
-            _ => return None,
-        }
-        Some(path)
-    }
-
-    fn add_key(&self, path: &mut Path, key: &Expr) {
-        if let ExprKind::Local(local) = key.kind
-            && self.loop_keys.contains(&local)
-        {
-            path.turn.get_or_insert((path.steps.len(), local));
-        }
-        path.steps.push(self.key(key));
     }
 
     /// Evaluates the keys of a part, or all of any other expression. The keys come before the variable is used.
@@ -563,7 +332,7 @@ impl<'b> Builder<'b> {
     /// Reads an expression, or only what lies `inside` it.
     fn read(&mut self, expr: &'b Expr, inside: &[Step]) {
         self.locate(expr);
-        if let Some(mut path) = self.path_of(expr) {
+        if let Some(mut path) = self.flow.path_of(expr) {
             path.steps.extend_from_slice(inside);
             self.add(Event::Read(path));
         }
@@ -613,7 +382,7 @@ impl<'b> Builder<'b> {
             }
             Remove(place, key) => {
                 self.expr(key);
-                let key = Some(self.key(key));
+                let key = Some(self.flow.key(key));
                 self.change(ChangeKind::Remove, place, key, span, is_value);
             }
             Take(place, index) => {
@@ -715,12 +484,12 @@ impl<'b> Builder<'b> {
         self.add(Event::Join);
         let head = self.current;
         if let Some(key) = self.distinct_key(clause) {
-            self.loop_keys.insert(key);
+            self.flow.loop_keys.insert(key);
             self.add(Event::Bind(key));
         }
-        self.clauses.push(clause);
+        self.flow.clauses.push(clause);
         let element = clause.value.map(|local| (local, Initial::Element(clause)));
-        self.initial.extend(element);
+        self.flow.initial.extend(element);
         clause.parts.iter().for_each(|part| self.statement(part));
         if let Some(condition) = &clause.condition {
             self.expr(condition);
@@ -735,7 +504,12 @@ impl<'b> Builder<'b> {
     fn distinct_key(&self, clause: &Clause) -> Option<LocalId> {
         // `for var` goes over the list of a map's keys, and skips those that are gone.
         let is_map_key = |value: &LocalId| {
-            let aliases = self.scope.locals.iter().filter_map(|it| it.alias.as_ref());
+            let aliases = self
+                .flow
+                .body
+                .locals
+                .iter()
+                .filter_map(|it| it.alias.as_ref());
             let mut steps = aliases.flat_map(|name| &name.alias.path);
             clause.condition.is_some()
                 && steps
@@ -747,7 +521,7 @@ impl<'b> Builder<'b> {
     /// Control goes back to the head of a loop.
     fn repeat(&mut self, head: Option<usize>) {
         if let (Some(current), Some(head)) = (self.current.take(), head) {
-            self.nodes[head].previous.push(current);
+            self.flow.graph.nodes[head].previous.push(current);
         }
     }
 }
