@@ -82,15 +82,19 @@ fn await_response(address: &str, route: &str, headers: &str, body: &str, expecte
     }
 }
 
-fn serve_notes(folder: &Path) -> Command {
-    file(folder, "notes.pasc", content("tests/released/notes.pasc"));
+fn serve(folder: &Path, name: &str, program: &str) -> Command {
+    file(folder, name, program);
     file(folder, "tokens", format!("pasc-send {TOKEN}\n"));
-    let mut serve = command(&["serve", "notes.pasc", "--token-file", "tokens"]);
+    let mut serve = command(&["serve", name, "--token-file", "tokens"]);
     for option in ["--port", "--node-port"] {
         serve.args([option, &free_ports(1).to_string()]);
     }
     serve.current_dir(folder);
     serve
+}
+
+fn serve_notes(folder: &Path) -> Command {
+    serve(folder, "notes.pasc", &content("tests/released/notes.pasc"))
 }
 
 fn assert_serves_the_released_notes(folder: &Path) {
@@ -148,5 +152,28 @@ fn the_dump_of_a_released_service_is_loaded() {
         "cbc99bf/served.jsonl",
     ] {
         assert_restores_the_released_notes(&folder("served_dump_released"), dump);
+    }
+}
+
+#[test]
+fn the_data_of_std_service_moves_to_a_service_by_the_steps_in_the_manual() {
+    let folder = folder("std_service");
+    let page = content("docs/reference/std-service.md");
+    let (_, example) = page.split_once("```pasc").unwrap();
+    let (program, _) = example.split_once("```").unwrap();
+    let backup = "tests/released/cbc99bf/std-service/bank.backup";
+    let dump = text(&folder.join("bank.jsonl"));
+    let ran = pasc(&["dump", backup, &dump]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    let serve_bank = || serve(&folder, "bank.pasc", program);
+    let restored = serve_bank().args(["--restore", &dump]).status();
+    assert!(restored.unwrap().success());
+
+    let server = Running::spawn(serve_bank());
+    let address = server.wait_for("listens on http://");
+    for (account, balance) in [("ann", 42), ("bob", 7)] {
+        let deposit = format!(r#"{{"account": "{account}", "amount": 0}}"#);
+        let expected = format!(r#"{{"amount": {balance}}}"#);
+        await_response(&address, "Deposit", "", &deposit, &expected);
     }
 }

@@ -11,7 +11,7 @@ const IGNORE: &str = concat!("#[", "ignore");
 const IGNORE_TRIAL: &str = concat!("with_ignored", "_flag");
 
 /// Scripts that are in no step of `tests/scripts.py`, after the file that starts them.
-const RUN_ELSEWHERE: [(&str, &[&str]); 9] = [
+const RUN_ELSEWHERE: [(&str, &[&str]); 8] = [
     (".ci/servers", &["tests/scripts.py"]),
     (".ci/run", &["docs/site/links.py"]),
     (".ci/parts", &[".ci/scan-mir.py"]),
@@ -24,10 +24,6 @@ const RUN_ELSEWHERE: [(&str, &[&str]); 9] = [
     (
         "servers/zookeeper/tests/import.py",
         &["servers/zookeeper/import.py"],
-    ),
-    (
-        "tests/services/std_service/mod.rs",
-        &["tests/services/std_service/bank/client.py"],
     ),
     (
         "servers/simplekv/tests/queues.py",

@@ -2,4 +2,3 @@
 
 mod programs;
 mod search;
-mod std_service;

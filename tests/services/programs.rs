@@ -1,6 +1,6 @@
 //! Ordinary programs as replicated services, in the simulator. `tests/services/members.py` runs them on real nodes.
 
-use crate::common::{file, folder, pasc};
+use crate::common::{command, content, file, folder, pasc, text};
 use serde_json::Value;
 
 const COUNTER: &str = "examples/counter/replicated.toml";
@@ -174,4 +174,17 @@ fn what_cannot_be_replicated_is_refused_with_its_line() {
         "{}",
         ran.err
     );
+}
+
+#[test]
+fn a_project_with_the_same_name_in_another_folder_gets_other_ports() {
+    let parent = folder("service_ports");
+    let clusters = ["a", "b", "c", "d"].map(|name| {
+        std::fs::create_dir(parent.join(name)).unwrap();
+        let mut new = command(&["new", "bank", "--replicated"]);
+        let created = new.current_dir(parent.join(name)).output().unwrap();
+        assert!(created.status.success());
+        content(&text(&parent.join(name).join("bank/cluster.toml")))
+    });
+    assert!(clusters.iter().any(|cluster| *cluster != clusters[0]));
 }

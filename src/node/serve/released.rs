@@ -1,4 +1,4 @@
-//! Encodes and decodes the first line of the cluster file, which names the owner of a data directory.
+//! Encodes and decodes the first line of the stored `cluster.toml`, which names the owner of a data directory.
 //!
 //! The line reads like a sentence, but it is a stored format that all releases parse. Never reword the tokens below.
 
