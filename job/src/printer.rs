@@ -1,10 +1,11 @@
 //! The last stage of a run: turns frames into the bytes of an output format. It depends only on those frames.
 
 use crate::options::printing::Format;
+use crate::output::{Lines, Looks, MessageWriter};
+use crate::read::find_message;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::checksums::{NAME, Stamper};
-use pasc_traces::foreign::{Lines, Looks, MessageWriter, find_message};
 use pasc_traces::json::Style;
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::Program;

@@ -2,10 +2,11 @@
 
 use super::{Feed, Reading, way_in};
 use crate::doubts::Tally;
+use crate::read::{Form, Parser, Step};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::{Form, Parser, Problem, Record, Step, Unusable, Whose, jsonl};
+use pasc_traces::{Problem, Record, Unusable, Whose, jsonl};
 
 /// Gives only what both feeds have found. Doubts are warnings here.
 pub struct Records<'a> {

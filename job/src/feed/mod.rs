@@ -12,12 +12,11 @@ pub(crate) use way_in::for_both_sides;
 pub use way_in::way_in;
 
 use crate::options::files::Order;
+use crate::read::intake::Opener;
+use crate::read::{Files, FinishedFile, Form, Parser, Remarks, Step};
 use pasc_traces::doubt::Doubt;
-use pasc_traces::foreign::Options;
-use pasc_traces::intake::Opener;
-use pasc_traces::{
-    Files, FinishedFile, Form, Parser, Problem, Record, Remarks, Step, Unusable, Whose, shown,
-};
+use pasc_traces::options::Options;
+use pasc_traces::{Problem, Record, Unusable, Whose, shown};
 use rows::Rows;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::Cursor;
@@ -167,7 +166,7 @@ impl<'a> Feed<'a> {
 
     /// Gives these records to the first process, as if they were the lines of the first file.
     pub fn of_records(reading: &'a Reading, records: &[Record]) -> Result<Feed<'a>, Unusable> {
-        let mut feed = Feed::empty(reading, Vec::new(), Arc::new(pasc_traces::intake::open));
+        let mut feed = Feed::empty(reading, Vec::new(), Arc::new(crate::read::intake::open));
         let mut rows = Rows::default();
         for (line, record) in (1..).zip(records) {
             let position = Position {

@@ -1,8 +1,8 @@
 //! Opens files so that each of two sides gets its own bytes from the kernel, on its own core.
 
+use crate::read::intake::{self, Opener, SystemFile};
 use pasc_console::interrupt;
 use pasc_host::sides::on_second_core;
-use pasc_traces::intake::{self, Opener, SystemFile};
 use std::sync::Arc;
 
 /// An opener for two sides that take turns. `-` is stdin.

@@ -1,10 +1,12 @@
 //! The options for reading other systems' files. Each input of a job has its own.
 
 use super::words;
+use crate::read::find_message;
 use clap::{Args, ValueEnum};
+use encoding_rs::Encoding;
 use pasc_console::exit::Failed;
-use pasc_traces::foreign::{Encoding, FieldOptions, Options, TableOptions, Text, find_message};
 use pasc_traces::near::did_you_mean;
+use pasc_traces::options::{FieldOptions, Options, TableOptions, Text};
 use pasc_traces::spelling::numbers::Mark;
 use pasc_traces::spelling::times::{self, DateOrder};
 use pasc_traces::spelling::zones::{ClockChange, Zone};

@@ -1,9 +1,9 @@
 //! The options that decide how outputs are printed.
 
 use super::files::check_fields;
+use crate::output::Looks;
 use clap::{Args, ValueEnum};
 use pasc_console::exit::Failed;
-use pasc_traces::foreign::Looks;
 use pasc_traces::spelling::times::Durations;
 use pasc_vm::Program;
 use serde::Serialize;

@@ -1,12 +1,13 @@
 //! Reads an input before the run does, to find out whether the state has it already.
 
 use crate::feed::{Reading, Source, way_in};
+use crate::read::intake::Opener;
+use crate::read::{Files, Parser, Step, unpack};
 use crate::state::format::CountedFile;
 use pasc_console::exit::Failed;
 use pasc_host::sides::twice;
 use pasc_traces::bounded::Bounded;
-use pasc_traces::intake::Opener;
-use pasc_traces::{Files, Parser, Step, Whose, json, shown, unpack};
+use pasc_traces::{Whose, json, shown};
 use sha2::{Digest, Sha256};
 use std::io::{self, BufRead, Read};
 use std::path::Path;

@@ -7,11 +7,12 @@ use super::{Action, Input, Schedule, clock};
 use crate::machine::MAX_CONSEQUENCES;
 use crate::machine::start_before;
 use crate::options::schedule::TimersBy;
+use crate::read::Step;
 use pasc_console::exit::{Code, Failed};
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::{MAX_TIME, Problem, Record, Step, jsonl};
+use pasc_traces::{MAX_TIME, Problem, Record, jsonl};
 use pasc_vm::end;
 
 /// A service can continue a long job in messages to `self`, so it gets a higher limit than [`MAX_CONSEQUENCES`].

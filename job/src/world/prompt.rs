@@ -1,8 +1,8 @@
 //! The files of a run, as the system gives them. Finished outputs leave before every call that can block, whichever stage above makes it.
 
+use crate::read::intake::{Source, SystemFile};
 use pasc_console::interrupt;
 use pasc_console::output::Standard;
-use pasc_traces::intake::{Source, SystemFile};
 use std::fs::{File, Metadata};
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 /// Stdout, which the files flush too.
-pub(super) type Shared = pasc_traces::shared::Shared<Standard>;
+pub(super) type Shared = crate::shared::Shared<Standard>;
 
 /// How much of a run's files has been read. It is only for the progress line.
 pub(super) struct Share {

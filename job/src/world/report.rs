@@ -3,11 +3,11 @@
 use super::side::Side;
 use super::{Watcher, World, agreed, stats};
 use crate::code_check;
+use crate::read::Parser;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
 use pasc_console::report::{clear_progress, say};
 use pasc_host::guard::Damaged;
-use pasc_traces::Parser;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 

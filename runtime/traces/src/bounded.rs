@@ -91,7 +91,7 @@ pub fn too_large(what: &str, limit_bytes: usize) -> io::Error {
 }
 
 /// Makes room for exactly `more` bytes.
-pub(crate) fn reserve(bytes: &mut Vec<u8>, more: usize) -> io::Result<()> {
+pub fn reserve(bytes: &mut Vec<u8>, more: usize) -> io::Result<()> {
     bytes.try_reserve_exact(more).map_err(|_| {
         let needed = bytes.len().saturating_add(more).div_ceil(1 << 20);
         let text = format!("out of memory; this process cannot allocate {needed} MiB");

@@ -115,7 +115,7 @@ impl Frames {
     }
 
     /// Whether the next record may have to be waited for.
-    pub(crate) fn is_drained(&self) -> bool {
+    pub fn is_drained(&self) -> bool {
         self.ahead.is_empty()
     }
 

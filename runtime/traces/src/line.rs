@@ -8,9 +8,9 @@ use pasc_vm::Program;
 use pasc_vm::types::{Type, TypeId};
 use serde_json::{Map, Value as Json};
 
-pub(crate) struct Object<'t> {
+pub struct Object<'t> {
     /// In the order of the line.
-    pub(crate) fields: Map<String, Json>,
+    pub fields: Map<String, Json>,
     /// The whole line, if the program needs the exact text of values.
     pub(crate) written: Option<&'t str>,
 }
@@ -24,7 +24,7 @@ impl<'t> Object<'t> {
         self.json(key).is_some()
     }
 
-    pub(crate) fn json(&self, key: &str) -> Option<&Json> {
+    pub fn json(&self, key: &str) -> Option<&Json> {
         // A line has few keys, so this is faster than hashing.
         self.fields
             .iter()
@@ -39,7 +39,7 @@ impl<'t> Object<'t> {
         }
     }
 
-    pub(crate) fn number(&self, key: &str) -> Result<Option<u64>, String> {
+    pub fn number(&self, key: &str) -> Result<Option<u64>, String> {
         let Some(json) = self.json(key) else {
             return Ok(None);
         };
@@ -52,14 +52,14 @@ impl<'t> Object<'t> {
         json.as_u64().map(Some).ok_or_else(wrong)
     }
 
-    pub(crate) fn time(&self, previous: Time) -> Result<Time, String> {
+    pub fn time(&self, previous: Time) -> Result<Time, String> {
         match self.text("at") {
             Ok(Some(text)) => previous.then(text),
             _ => Ok(self.number("at")?.map_or(previous, Time::of_number)),
         }
     }
 
-    pub(crate) fn text(&self, key: &str) -> Result<Option<&str>, String> {
+    pub fn text(&self, key: &str) -> Result<Option<&str>, String> {
         match self.json(key) {
             None => Ok(None),
             Some(Json::String(text)) => Ok(Some(text)),
@@ -72,13 +72,13 @@ impl<'t> Object<'t> {
 }
 
 /// The record of the message with this name.
-pub(crate) fn find_message(program: &Program, name: impl AsRef<[u8]>) -> Option<TypeId> {
+pub fn find_message(program: &Program, name: impl AsRef<[u8]>) -> Option<TypeId> {
     let is_wanted = |known: &str| are_equal(known.as_bytes(), name.as_ref());
     let mut records = program.declared_messages();
     records.find(|it| record_name(program, *it).is_some_and(is_wanted))
 }
 
-pub(crate) fn record_name(program: &Program, record: TypeId) -> Option<&str> {
+pub fn record_name(program: &Program, record: TypeId) -> Option<&str> {
     match program.types.get(record)? {
         Type::Record { name, .. } => Some(name),
         _ => None,
@@ -87,10 +87,10 @@ pub(crate) fn record_name(program: &Program, record: TypeId) -> Option<&str> {
 
 /// The time of a line.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Time {
-    pub(crate) micros: u64,
+pub struct Time {
+    pub micros: u64,
     /// Whether it is written as a date, or as a duration. `None` for a number, which can be either.
-    pub(crate) is_date: Option<bool>,
+    pub is_date: Option<bool>,
 }
 
 impl Time {
@@ -102,7 +102,7 @@ impl Time {
     }
 
     /// Reads the time of the next line. After a `+`, it counts from this one.
-    pub(crate) fn then(self, text: &str) -> Result<Time, String> {
+    pub fn then(self, text: &str) -> Result<Time, String> {
         let later = text.strip_prefix('+');
         let micros = time::micros(later.unwrap_or(text), Zone::Optional)
             .map_err(|why| format!("`at`: {why}"))?;

@@ -56,7 +56,7 @@ impl Options {
     }
 
     /// The columns that give the type, sender, body and time.
-    pub(crate) fn envelope(&self) -> impl Iterator<Item = &str> {
+    pub fn envelope(&self) -> impl Iterator<Item = &str> {
         let single = [&self.type_field, &self.sender_field, &self.body_field];
         single
             .into_iter()

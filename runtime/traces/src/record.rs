@@ -36,7 +36,7 @@ impl Record {
 
     /// Makes this the record of a new frame, without allocating.
     #[inline]
-    pub(crate) fn fill(
+    pub fn fill(
         &mut self,
         ordinal: u64,
         time: u64,
@@ -89,7 +89,7 @@ impl Record {
     }
 
     /// The record in today's format: the first release wrote timers differently.
-    pub(crate) fn converted(self, program: &Program) -> Record {
+    pub fn converted(self, program: &Program) -> Record {
         match pasc_vm::released::firing(program, &self.frame) {
             Some(firing) if self.is_intact() => Record::new(self.ordinal, self.time, firing),
             _ => self,

@@ -9,11 +9,11 @@ use std::fmt;
 pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 /// Stands for invalid UTF-16 in decoded bytes. No UTF-8 text contains it.
-pub(crate) const INVALID: u8 = 0xff;
+pub const INVALID: u8 = 0xff;
 
 /// How characters are stored.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub(crate) enum Encoding {
+pub enum Encoding {
     Utf8,
     Utf16Le,
     Utf16Be,
@@ -25,7 +25,7 @@ impl Encoding {
 
     /// The encoding of a text that starts with these bytes; `None` for UTF-32. Without a byte order mark, the zero
     /// bytes of two ASCII characters reveal UTF-16.
-    pub(crate) fn of(first: &[u8]) -> Option<Encoding> {
+    pub fn of(first: &[u8]) -> Option<Encoding> {
         match first {
             [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => None,
             [0xff, 0xfe, ..] | [1..0x80, 0, 1..0x80, 0, ..] => Some(Encoding::Utf16Le),
@@ -35,7 +35,7 @@ impl Encoding {
     }
 
     /// The name in messages.
-    pub(crate) fn name(self) -> &'static str {
+    pub fn name(self) -> &'static str {
         match self {
             Encoding::Utf8 => "UTF-8",
             Encoding::Utf16Le | Encoding::Utf16Be => "UTF-16",
@@ -44,8 +44,8 @@ impl Encoding {
 }
 
 /// Converts a stream to UTF-8, piece by piece. The result is valid UTF-8 only if the stream is valid in its encoding.
-pub(crate) struct Decoder {
-    pub(crate) encoding: Encoding,
+pub struct Decoder {
+    pub encoding: Encoding,
     /// The first byte of a UTF-16 code unit.
     half: Option<u8>,
     /// The first code unit of a surrogate pair.
@@ -53,7 +53,7 @@ pub(crate) struct Decoder {
 }
 
 impl Decoder {
-    pub(crate) fn new(encoding: Encoding) -> Decoder {
+    pub fn new(encoding: Encoding) -> Decoder {
         Decoder {
             encoding,
             half: None,
@@ -62,7 +62,7 @@ impl Decoder {
     }
 
     /// Appends the bytes up to and including the first `\n`. Returns how many it used.
-    pub(crate) fn line(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> usize {
+    pub fn line(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> usize {
         let unit = match self.encoding {
             Encoding::Utf16Le => u16::from_le_bytes,
             Encoding::Utf16Be => u16::from_be_bytes,
@@ -87,7 +87,7 @@ impl Decoder {
     }
 
     /// Appends all the bytes.
-    pub(crate) fn all(&mut self, mut bytes: &[u8], out: &mut Vec<u8>) {
+    pub fn all(&mut self, mut bytes: &[u8], out: &mut Vec<u8>) {
         if self.encoding == Encoding::Utf8 {
             return out.extend_from_slice(bytes);
         }
@@ -97,7 +97,7 @@ impl Decoder {
     }
 
     /// Ends the stream, which must not stop in the middle of a character.
-    pub(crate) fn finish(&mut self, out: &mut Vec<u8>) {
+    pub fn finish(&mut self, out: &mut Vec<u8>) {
         if self.half.take().is_some() | self.surrogate.take().is_some() {
             out.push(INVALID);
         }

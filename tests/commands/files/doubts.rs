@@ -2,11 +2,12 @@
 
 use super::gzip;
 use crate::common::{assert_has, file, folder};
+use pasc_job::read::intake::Source;
+use pasc_job::read::{Files, Parser, Step};
 use pasc_traces::checksums::Stamper;
 use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::foreign::{Options, Text};
-use pasc_traces::intake::Source;
-use pasc_traces::{Files, Parser, Problem, Step, Whose, json};
+use pasc_traces::options::{Options, Text};
+use pasc_traces::{Problem, Whose, json};
 use pasc_vm::Program;
 use std::io::{self, Cursor, Read};
 use std::sync::Arc;

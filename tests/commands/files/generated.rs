@@ -1,10 +1,11 @@
 //! Random records are written by a simple writer, and must read back as they were. Quotes, escapes and characters of several bytes fall
 //! on every place in the blocks and pieces that the readers work in.
 
-use pasc_traces::foreign::Options;
-use pasc_traces::intake::Source;
+use pasc_job::read::intake::Source;
+use pasc_job::read::{Files, Parser, Step};
+use pasc_traces::Whose;
+use pasc_traces::options::Options;
 use pasc_traces::random::Random;
-use pasc_traces::{Files, Parser, Step, Whose};
 use pasc_vm::frame::Frame;
 use pasc_vm::{Program, Value, wire};
 use std::io::{self, Cursor, Read};

@@ -4,10 +4,12 @@
 //! reads traces. The first byte chooses options.
 #![no_main]
 
+use encoding_rs::Encoding;
 use libfuzzer_sys::fuzz_target;
-use pasc_traces::foreign::{Encoding, Options, Text};
+use pasc_job::read::{Files, Reader};
+use pasc_traces::options::{Options, Text};
 use pasc_traces::spelling::Setting;
-use pasc_traces::{Files, Problem, Reader, Record, Whose};
+use pasc_traces::{Problem, Record, Whose};
 use pasc_vm::frame::Frame;
 use pasc_vm::{Program, wire};
 use std::io::{self, Cursor, Read};
@@ -32,7 +34,7 @@ static PROGRAM: LazyLock<Program> = LazyLock::new(|| {
 
 struct Pieces(Cursor<Vec<u8>>, u64);
 
-impl pasc_traces::intake::Source for Pieces {}
+impl pasc_job::read::intake::Source for Pieces {}
 
 impl Read for Pieces {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
@@ -61,17 +63,37 @@ fn options(choice: u8) -> Options {
     options.table.has_backslash_escapes = chosen(0, "").is_some();
     options.table.has_short_rows = chosen(6, "").is_some();
     options.table.has_no_header = chosen(3, "").is_some();
-    options.fields.columns.extend(chosen(4, "p.i").map(|path| ("i".to_owned(), path)));
-    let settings = chosen(5, "%y%m%d %H").map(|format| [Setting::DateFormat(format), Setting::UnitNanos(1_000_000)]);
-    options.fields.settings.extend(settings.into_iter().flatten().map(|setting| (None, setting)));
+    options
+        .fields
+        .columns
+        .extend(chosen(4, "p.i").map(|path| ("i".to_owned(), path)));
+    let settings = chosen(5, "%y%m%d %H")
+        .map(|format| [Setting::DateFormat(format), Setting::UnitNanos(1_000_000)]);
+    options.fields.settings.extend(
+        settings
+            .into_iter()
+            .flatten()
+            .map(|setting| (None, setting)),
+    );
     options
 }
 
 /// The records, with `None` for a malformed one. Gives `None` if the file is broken.
 fn read(choice: u8, bytes: Vec<u8>, piece_bytes: u64) -> Option<Vec<Option<Record>>> {
-    let mut files = Files::new([concat!("fuzzed.", env!("CARGO_BIN_NAME")).into()], options(choice));
-    files.open = std::sync::Arc::new(move |_| Ok(Box::new(Pieces(Cursor::new(bytes.clone()), piece_bytes))));
-    let mut reader = Reader::open_files(files, vec![Whose { program: &PROGRAM, own: "p" }]).ok()?;
+    let mut files = Files::new(
+        [concat!("fuzzed.", env!("CARGO_BIN_NAME")).into()],
+        options(choice),
+    );
+    files.open =
+        std::sync::Arc::new(move |_| Ok(Box::new(Pieces(Cursor::new(bytes.clone()), piece_bytes))));
+    let mut reader = Reader::open_files(
+        files,
+        vec![Whose {
+            program: &PROGRAM,
+            own: "p",
+        }],
+    )
+    .ok()?;
     let mut records = Vec::new();
     loop {
         match reader.read() {
@@ -89,13 +111,18 @@ fuzz_target!(|data: &[u8]| {
         return;
     };
     let whole = read(choice, bytes.to_vec(), u64::MAX);
-    assert_eq!(whole, read(choice, bytes.to_vec(), 1 + u64::from(choice >> 6)));
+    assert_eq!(
+        whole,
+        read(choice, bytes.to_vec(), 1 + u64::from(choice >> 6))
+    );
     if READER == "jsonl" {
         // A trace can also hold timers and damaged frames.
         return;
     }
     for record in whole.into_iter().flatten().flatten() {
         let frame = Frame::parse(&record.frame).expect("a frame");
-        assert!(wire::decode_value(&PROGRAM.types, PROGRAM.messages[0].record, frame.body).is_some());
+        assert!(
+            wire::decode_value(&PROGRAM.types, PROGRAM.messages[0].record, frame.body).is_some()
+        );
     }
 });

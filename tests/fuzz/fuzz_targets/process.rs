@@ -7,7 +7,7 @@
 use libfuzzer_sys::fuzz_target;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Header};
-use pasc_vm::process::{Handled, Input, Hardened, Mode, Options, Plain, Process};
+use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Plain, Process};
 use std::sync::LazyLock;
 
 static PROGRAM: LazyLock<Program> = LazyLock::new(|| {

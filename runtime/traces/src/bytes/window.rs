@@ -16,7 +16,7 @@ const ROOM_BYTES: usize = 2 * PIECE_BYTES;
 
 /// Decoded bytes that were read and not yet skipped.
 #[derive(Default)]
-pub(crate) struct Window {
+pub struct Window {
     /// `None` until the first bytes have told the encoding.
     decoder: Option<Decoder>,
     /// Those before `start` are skipped.
@@ -34,7 +34,7 @@ pub(crate) struct Window {
 }
 
 impl Window {
-    pub(crate) fn greedy() -> Window {
+    pub fn greedy() -> Window {
         Window {
             is_greedy: true,
             ..Window::default()
@@ -42,7 +42,7 @@ impl Window {
     }
 
     /// A window for another system's file. It takes whatever its input has ready, so that a record of many lines is parsed once.
-    pub(crate) fn for_records(limit_bytes: usize) -> Window {
+    pub fn for_records(limit_bytes: usize) -> Window {
         Window {
             record_limit: Some(limit_bytes),
             ..Window::greedy()
@@ -50,7 +50,7 @@ impl Window {
     }
 
     /// Refuses endless white space in another system's file.
-    pub(crate) fn check_gap(&self, bytes: usize) -> io::Result<()> {
+    pub fn check_gap(&self, bytes: usize) -> io::Result<()> {
         match self.record_limit {
             Some(limit) if bytes > limit => Err(too_large("a gap between two records", limit)),
             _ => Ok(()),
@@ -58,26 +58,26 @@ impl Window {
     }
 
     /// What was read and not yet skipped.
-    pub(crate) fn bytes(&self) -> &[u8] {
+    pub fn bytes(&self) -> &[u8] {
         &self.bytes[self.start..]
     }
 
     /// The line of the first byte, from 1.
-    pub(crate) fn line(&self) -> u64 {
+    pub fn line(&self) -> u64 {
         self.position.0 + 1
     }
 
     /// How many bytes of its line come before the first byte.
-    pub(crate) fn column(&self) -> usize {
+    pub fn column(&self) -> usize {
         self.position.1
     }
 
-    pub(crate) fn encoding(&self) -> Encoding {
+    pub fn encoding(&self) -> Encoding {
         self.decoder.as_ref().map_or(Encoding::Utf8, |d| d.encoding)
     }
 
     /// The byte at an offset; `None` past the end of the input.
-    pub(crate) fn at(&mut self, input: &mut impl BufRead, at: usize) -> io::Result<Option<u8>> {
+    pub fn at(&mut self, input: &mut impl BufRead, at: usize) -> io::Result<Option<u8>> {
         while self.start + at >= self.bytes.len() {
             if !self.grow(input)? {
                 return Ok(None);
@@ -87,16 +87,12 @@ impl Window {
     }
 
     /// The length of the first line, without its `\n`.
-    pub(crate) fn line_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
+    pub fn line_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
         self.line_end(input, 0)
     }
 
     /// The offset of the first `\n` from an offset on, or else of the end of the input.
-    pub(crate) fn line_end(
-        &mut self,
-        input: &mut impl BufRead,
-        mut searched: usize,
-    ) -> io::Result<usize> {
+    pub fn line_end(&mut self, input: &mut impl BufRead, mut searched: usize) -> io::Result<usize> {
         loop {
             if let Some(at) = memchr(b'\n', &self.bytes()[searched..]) {
                 return Ok(searched + at);
@@ -109,7 +105,7 @@ impl Window {
     }
 
     /// Drops the first `count` bytes, which were read.
-    pub(crate) fn skip(&mut self, count: usize) {
+    pub fn skip(&mut self, count: usize) {
         let skipped = &self.bytes()[..count];
         let (line, column) = self.position;
         let last_break = match skipped {
@@ -128,7 +124,7 @@ impl Window {
     }
 
     /// Drops the first line, of the length that [`Window::line_length`] gave, and its `\n` if it has one.
-    pub(crate) fn skip_line(&mut self, length: usize) {
+    pub fn skip_line(&mut self, length: usize) {
         self.position = (self.position.0 + 1, 0);
         self.advance(self.bytes().len().min(length + 1));
     }
@@ -225,11 +221,11 @@ impl Window {
 }
 
 /// Reads through a window without skipping anything.
-pub(crate) struct Peek<'w, R> {
-    pub(crate) window: &'w mut Window,
-    pub(crate) input: &'w mut R,
+pub struct Peek<'w, R> {
+    pub window: &'w mut Window,
+    pub input: &'w mut R,
     /// How many bytes were read.
-    pub(crate) count: usize,
+    pub count: usize,
 }
 
 impl<R: BufRead> Read for Peek<'_, R> {

@@ -9,7 +9,7 @@ use memchr::{memchr, memchr_iter};
 const KEPT_BYTES: usize = 256;
 
 #[derive(Default)]
-pub(crate) struct Follower {
+pub struct Follower {
     verifier: Verifier,
     /// The end of the unfinished line.
     line: Vec<u8>,
@@ -18,7 +18,7 @@ pub(crate) struct Follower {
 }
 
 impl Follower {
-    pub(crate) fn push(&mut self, mut piece: &[u8]) {
+    pub fn push(&mut self, mut piece: &[u8]) {
         while self.problem.is_none() && !piece.is_empty() {
             let length = memchr(b'\n', piece).map_or(piece.len(), |at| at + 1);
             let (part, rest) = piece.split_at(length);
@@ -39,7 +39,7 @@ impl Follower {
         self.line.clear();
     }
 
-    pub(crate) fn finish(&mut self) {
+    pub fn finish(&mut self) {
         if !self.line.is_empty() {
             self.end_line();
         }
@@ -55,7 +55,7 @@ impl Follower {
     }
 
     /// The problem, unless it comes after this line.
-    pub(crate) fn problem_up_to(&self, line: u64) -> Option<&str> {
+    pub fn problem_up_to(&self, line: u64) -> Option<&str> {
         if self.verifier.lines() >= line {
             return None;
         }

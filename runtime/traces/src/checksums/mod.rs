@@ -6,9 +6,9 @@
 mod follower;
 mod verifier;
 
-pub(crate) use follower::Follower;
+pub use follower::Follower;
 pub use verifier::Verifier;
-pub(crate) use verifier::is_closing;
+pub use verifier::is_closing;
 
 use crate::notation::write::hex;
 use crate::numbers;

@@ -21,7 +21,7 @@ fn conversion(line: &[u8]) -> &'static str {
 }
 
 /// Whether a cell is the check of a closing line, such as `3:exit-0:03a6456d`.
-pub(crate) fn is_closing(cell: &str) -> bool {
+pub fn is_closing(cell: &str) -> bool {
     cell.contains(EXIT)
         && Checked::parse(format!("{cell}\n").as_bytes(), true)
             .is_some_and(|line| line.front.is_empty())

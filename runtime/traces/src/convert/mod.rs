@@ -30,14 +30,14 @@ use std::cell::Cell;
 use std::fmt::{self, Display};
 use std::ops::Range;
 
-pub(crate) use open::missing;
+pub use open::missing;
 
 /// The most memory that defaults add to one value. Without a limit, a short list of `{}` could fill the memory.
 const MAX_DEFAULT_BYTES: usize = 1 << 27;
 
 /// Where JSON comes from, which decides a few details.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Origin {
+pub enum Origin {
     /// A parameter, or a call of the library.
     Setting,
     /// A message of a trace. Integers may be in quotes, and options may be left out.
@@ -51,7 +51,7 @@ pub(crate) enum Origin {
 }
 
 /// What is the same for all parts of a value.
-pub(crate) struct Context<'p> {
+pub struct Context<'p> {
     pub(super) types: &'p TypeTable,
     defaults: &'p [FieldDefault],
     origin: Origin,
@@ -79,7 +79,7 @@ impl<'p> Context<'p> {
         }
     }
 
-    pub(crate) fn of(program: &'p Program, origin: Origin) -> Context<'p> {
+    pub fn of(program: &'p Program, origin: Origin) -> Context<'p> {
         Context::new(&program.types, &program.lifetime.defaults, origin)
     }
 
@@ -104,7 +104,7 @@ impl<'p> Context<'p> {
     }
 
     /// Whether a field cannot be left out.
-    pub(crate) fn is_required(&self, record: TypeId, index: usize) -> bool {
+    pub fn is_required(&self, record: TypeId, index: usize) -> bool {
         let ty = self.types.get(self.types.fields(record)[index].ty);
         let may_be_none = self.origin == Origin::Trace && matches!(ty, Some(Type::Option { .. }));
         !may_be_none && self.default(record, index).is_none()
@@ -164,7 +164,7 @@ fn memory(value: &Value) -> usize {
 }
 
 /// Why a value does not fit its type. It starts with the place inside the value, as in `.votes[3]: expected int, found true`.
-pub(crate) struct Mismatch(String);
+pub struct Mismatch(String);
 
 impl Mismatch {
     #[cold]
@@ -193,7 +193,7 @@ fn refuse<T>(why: impl Display) -> Outcome<T> {
 }
 
 /// Reads one value of a type, and appends its bytes.
-pub(crate) struct Typed<'a> {
+pub struct Typed<'a> {
     context: &'a Context<'a>,
     ty: TypeId,
     out: &'a mut Vec<u8>,
@@ -202,7 +202,7 @@ pub(crate) struct Typed<'a> {
 }
 
 impl<'a> Typed<'a> {
-    pub(crate) fn new(context: &'a Context<'a>, ty: TypeId, out: &'a mut Vec<u8>) -> Typed<'a> {
+    pub fn new(context: &'a Context<'a>, ty: TypeId, out: &'a mut Vec<u8>) -> Typed<'a> {
         Typed {
             context,
             ty,

@@ -36,14 +36,14 @@ impl Typed<'_> {
 
     /// Like [`Typed::open_object`], but it does not scan an object again whose `parts` are known.
     #[inline]
-    pub(crate) fn open_parts(self, rules: &Rules, text: &str, parts: Parts) -> Outcome {
+    pub fn open_parts(self, rules: &Rules, text: &str, parts: Parts) -> Outcome {
         if parts.is_empty() || !text.starts_with('{') {
             return self.open_object(rules, text);
         }
         self.open_record(rules, &Fields::Object(parts))
     }
 
-    pub(crate) fn open_record(mut self, rules: &Rules, fields: &Fields) -> Outcome {
+    pub fn open_record(mut self, rules: &Rules, fields: &Fields) -> Outcome {
         let table = rules.table(self.context.types, self.ty);
         let record = table
             .bind(fields, &rules.clash)
@@ -419,7 +419,7 @@ fn trimmed(text: &str) -> &str {
 
 /// The error for a field that has no member and no default.
 #[cold]
-pub(crate) fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) -> String {
+pub fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) -> String {
     let problem = match &column.source {
         Some(source) => format!("there is no {} for the field `{field}`", cited(source)),
         None => format!("the field `{field}` is missing"),

@@ -19,7 +19,7 @@
 //! Reading back what was written gives the same value. A key that occurs twice is refused, where
 //! other readers take the last.
 
-pub(crate) mod read;
+pub mod read;
 
 pub use crate::notation::parse::parse;
 pub use crate::notation::write::{Style, hex, is_decimal, quote, write, write_as, write_body};

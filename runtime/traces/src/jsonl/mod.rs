@@ -12,7 +12,7 @@
 mod usual;
 mod values;
 
-pub(crate) use values::fits_if_open;
+pub use values::fits_if_open;
 
 use crate::bytes::window::MAX_JSON_BYTES;
 use crate::convert::{Context, Origin};
@@ -83,7 +83,7 @@ pub struct Codec<'p> {
     /// The last record's ordinal.
     ordinal: u64,
     /// The last record's time.
-    pub(crate) time: Time,
+    pub time: Time,
     /// The last number of each sender.
     numbers: HashMap<SmallVec<[u8; 16]>, u64, foldhash::fast::RandomState>,
     /// The messages that are marked as `open`.
@@ -121,7 +121,7 @@ impl<'p> Codec<'p> {
     }
 
     /// Whether the program has values that must be read from their text.
-    pub(crate) fn needs_text(&self) -> bool {
+    pub fn needs_text(&self) -> bool {
         let types = &self.whose.program.types;
         let mut all = (0..).map_while(|id| types.get(TypeId(id)));
         !self.open.is_empty() || all.any(|ty| json::is_decimal(types, ty))
@@ -148,7 +148,7 @@ impl<'p> Codec<'p> {
     }
 
     /// Like [`Codec::read`], but only for a [`UsualLine`], and into a record that the caller has.
-    pub(crate) fn read_message(
+    pub fn read_message(
         &mut self,
         line: &[u8],
         rules: Option<&Rules>,
@@ -202,11 +202,7 @@ impl<'p> Codec<'p> {
     }
 
     /// `rules` has the options for open messages.
-    pub(crate) fn take(
-        &mut self,
-        object: &Object,
-        rules: Option<&Rules>,
-    ) -> Result<Record, String> {
+    pub fn take(&mut self, object: &Object, rules: Option<&Rules>) -> Result<Record, String> {
         let line = self.parse(object, rules)?;
         self.note(&line);
         Ok(line.record)
@@ -440,7 +436,7 @@ impl<'p> Codec<'p> {
     }
 }
 
-pub(crate) fn object_of(json: Json, text: Option<&[u8]>) -> Result<Object<'_>, String> {
+pub fn object_of(json: Json, text: Option<&[u8]>) -> Result<Object<'_>, String> {
     let Json::Object(keys) = json else {
         return Err("expected a JSON object, {…}".to_owned());
     };
@@ -475,7 +471,7 @@ pub fn is_input(line: &Map<String, Json>) -> bool {
 }
 
 /// Whether an object has the keys of a line of a trace, even if one of them is missing or misspelt.
-pub(crate) fn resembles_line(object: &Object) -> bool {
+pub fn resembles_line(object: &Object) -> bool {
     let kinds = [&KEYS[..], &TIMER_KEYS, &START_KEYS, &FRAME_KEYS];
     let is_known = |key: &&str| kinds.iter().any(|keys| keys.contains(key));
     let known = object.keys().filter(is_known).count();
@@ -524,7 +520,7 @@ pub fn receiver(line: &[u8], processes: &[Whose]) -> Result<usize, String> {
 }
 
 /// Like [`receiver`], for a line that is already parsed.
-pub(crate) fn receiver_of(json: &Json, processes: &[Whose]) -> Result<usize, String> {
+pub fn receiver_of(json: &Json, processes: &[Whose]) -> Result<usize, String> {
     if processes.len() == 1 {
         return Ok(0);
     }

@@ -60,7 +60,7 @@ pub(super) fn encode_open_text(
 }
 
 /// The name of a line's message, if its body can be read only as that of an open message.
-pub(crate) fn fits_if_open<'o>(program: &Program, object: &'o Object) -> Option<&'o str> {
+pub fn fits_if_open<'o>(program: &Program, object: &'o Object) -> Option<&'o str> {
     let name = object.text("type").ok()??;
     let message =
         find_message(program, name).filter(|_| !Marks::of(program).open.contains(name))?;

@@ -8,7 +8,7 @@ use std::cmp::Ordering;
 
 /// The bytes that are left to read. Each method returns `None` if they do not hold what it reads.
 #[derive(Clone, Copy)]
-pub(crate) struct Cursor<'b>(pub(crate) &'b [u8]);
+pub struct Cursor<'b>(pub &'b [u8]);
 
 impl<'b> Cursor<'b> {
     fn take<const N: usize>(&mut self) -> Option<[u8; N]> {
@@ -17,11 +17,11 @@ impl<'b> Cursor<'b> {
         Some(*taken)
     }
 
-    pub(crate) fn int(&mut self) -> Option<i64> {
+    pub fn int(&mut self) -> Option<i64> {
         self.take().map(i64::from_le_bytes)
     }
 
-    pub(crate) fn float(&mut self) -> Option<Float> {
+    pub fn float(&mut self) -> Option<Float> {
         Float::from_bits(self.int()?.cast_unsigned())
     }
 
@@ -29,26 +29,26 @@ impl<'b> Cursor<'b> {
         self.take().map(|[tag]| usize::from(tag))
     }
 
-    pub(crate) fn bool(&mut self) -> Option<bool> {
+    pub fn bool(&mut self) -> Option<bool> {
         self.tag().filter(|tag| *tag < 2).map(|tag| tag == 1)
     }
 
     /// The size of a collection. Only a set or map can have an entry without bytes, and at most one.
-    pub(crate) fn count(&mut self) -> Option<usize> {
+    pub fn count(&mut self) -> Option<usize> {
         let count = u32::from_le_bytes(self.take()?) as usize;
         (count <= self.0.len().max(1)).then_some(count)
     }
 
-    pub(crate) fn bytes(&mut self) -> Option<&'b [u8]> {
+    pub fn bytes(&mut self) -> Option<&'b [u8]> {
         let length = self.count()?;
         self.0.split_off(..length)
     }
 
-    pub(crate) fn text(&mut self) -> Option<&'b str> {
+    pub fn text(&mut self) -> Option<&'b str> {
         str::from_utf8(self.bytes()?).ok()
     }
 
-    pub(crate) fn value(&mut self, types: &TypeTable, ty: TypeId) -> Option<Value> {
+    pub fn value(&mut self, types: &TypeTable, ty: TypeId) -> Option<Value> {
         Some(match types.get(ty)? {
             Type::Int => Value::Int(self.int()?),
             Type::Duration => Value::Duration(self.int()?),
@@ -120,7 +120,7 @@ pub(crate) fn push_bytes(bytes: &[u8], out: &mut Vec<u8>) {
 }
 
 /// Keeps the order of maps and sets.
-pub(crate) fn push_value(value: &Value, out: &mut Vec<u8>) {
+pub fn push_value(value: &Value, out: &mut Vec<u8>) {
     let parts = match value {
         Value::Int(int) | Value::Duration(int) => return out.extend(int.to_le_bytes()),
         Value::Float(float) => return out.extend(float.to_bits().to_le_bytes()),

@@ -1,10 +1,10 @@
 //! JSON as text, below any plan: parsing it, and writing values and message bodies as it.
 
-pub(crate) mod body;
-pub(crate) mod parse;
-pub(crate) mod places;
-pub(crate) mod words;
-pub(crate) mod write;
+pub mod body;
+pub mod parse;
+pub mod places;
+pub mod words;
+pub mod write;
 
 use serde_json::Value as Json;
 

@@ -14,12 +14,12 @@ use std::io::{self, Read};
 pub(crate) const MAX_PARTS: usize = 1 << 22;
 
 /// Why a text is not JSON.
-pub(crate) struct SyntaxError {
+pub struct SyntaxError {
     kind: Kind,
     /// From 1.
-    pub(crate) line: usize,
+    pub line: usize,
     /// In bytes, from 1.
-    pub(crate) column: usize,
+    pub column: usize,
     /// The text ends too early.
     pub(crate) is_incomplete: bool,
 }
@@ -58,7 +58,7 @@ pub fn parse(text: &str) -> Result<Json, String> {
 }
 
 /// Parses bytes that should be UTF-8. `origin` is the encoding that they were decoded from.
-pub(crate) fn bytes(bytes: &[u8], origin: Encoding) -> Result<Json, SyntaxError> {
+pub fn bytes(bytes: &[u8], origin: Encoding) -> Result<Json, SyntaxError> {
     whole(str::from_utf8(bytes).map_err(|error| {
         let mut lines = bytes[..error.valid_up_to()].rsplit(|byte| *byte == b'\n');
         SyntaxError {

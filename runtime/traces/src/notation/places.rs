@@ -2,15 +2,15 @@
 
 /// The least number of digits after the point, for one value.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Places<'s> {
+pub struct Places<'s> {
     /// Each is for all fields, or for one that is named as `net` or `Invoice.net`.
     settings: &'s [(Option<String>, u32)],
-    pub(crate) count: u32,
+    pub count: u32,
 }
 
 impl<'s> Places<'s> {
     #[inline]
-    pub(crate) fn new(settings: &'s [(Option<String>, u32)]) -> Places<'s> {
+    pub fn new(settings: &'s [(Option<String>, u32)]) -> Places<'s> {
         let general = settings.iter().rfind(|(field, _)| field.is_none());
         Places {
             settings,
@@ -20,7 +20,7 @@ impl<'s> Places<'s> {
 
     /// A field without a setting has the places of the value that holds it.
     #[inline]
-    pub(crate) fn of_field(mut self, record: &str, field: &str) -> Places<'s> {
+    pub fn of_field(mut self, record: &str, field: &str) -> Places<'s> {
         for (name, count) in self.settings {
             if let Some(name) = name
                 && (name == field || name.rsplit_once('.') == Some((record, field)))

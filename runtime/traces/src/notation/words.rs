@@ -2,7 +2,7 @@
 
 /// Each search gives 0 unless a byte fits.
 #[derive(Clone, Copy)]
-pub(crate) struct Word(u64);
+pub struct Word(u64);
 
 const fn all(byte: u8) -> u64 {
     u64::from_le_bytes([byte; 8])
@@ -11,24 +11,24 @@ const fn all(byte: u8) -> u64 {
 impl Word {
     /// The limit must be ASCII.
     #[inline]
-    pub(crate) fn below(self, limit: u8) -> u64 {
+    pub fn below(self, limit: u8) -> u64 {
         self.0.wrapping_sub(all(limit)) & !self.0 & all(0x80)
     }
 
     #[inline]
-    pub(crate) fn equal_to(self, byte: u8) -> u64 {
+    pub fn equal_to(self, byte: u8) -> u64 {
         Word(self.0 ^ all(byte)).below(1)
     }
 
     #[inline]
-    pub(crate) fn beyond_ascii(self) -> u64 {
+    pub fn beyond_ascii(self) -> u64 {
         self.0 & all(0x80)
     }
 }
 
 /// Whether a search finds a byte of the text. The words may overlap.
 #[inline]
-pub(crate) fn any_word(text: &[u8], search: impl Fn(Word) -> u64) -> bool {
+pub fn any_word(text: &[u8], search: impl Fn(Word) -> u64) -> bool {
     let finds = |bytes: [u8; 8]| search(Word(u64::from_le_bytes(bytes))) != 0;
     if let Some(last) = text.last_chunk() {
         let (others, _) = text[..text.len() - 1].as_chunks();

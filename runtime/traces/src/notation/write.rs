@@ -111,15 +111,15 @@ pub fn write_body(
 }
 
 /// About a value that has been written.
-pub(crate) struct Written {
+pub struct Written {
     /// The length of its encoding.
-    pub(crate) bytes: usize,
+    pub bytes: usize,
     /// Whether it has a `Date` that does not exist.
-    pub(crate) has_invalid_date: bool,
+    pub has_invalid_date: bool,
 }
 
 /// Like [`write_body`], for the value that the bytes start with.
-pub(crate) fn write_first(
+pub fn write_first(
     style: Style,
     places: Places,
     types: &TypeTable,
@@ -388,7 +388,7 @@ fn separate(index: usize, out: &mut String) {
 }
 
 /// Whether an option that holds values of the type names them, so that `null` stays clear.
-pub(crate) fn is_named(types: &TypeTable, content: TypeId) -> bool {
+pub fn is_named(types: &TypeTable, content: TypeId) -> bool {
     matches!(types.get(content), Some(Type::Option { .. }))
 }
 
@@ -418,7 +418,7 @@ fn quote_with_escapes(text: &str, out: &mut String) {
 
 /// Finds the bytes that a JSON string must escape.
 #[inline]
-pub(crate) fn needing_escapes(word: Word) -> u64 {
+pub fn needing_escapes(word: Word) -> u64 {
     word.below(b' ') | word.equal_to(b'"') | word.equal_to(b'\\')
 }
 

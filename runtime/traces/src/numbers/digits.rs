@@ -5,7 +5,7 @@ const ZEROS: u64 = u64::from_le_bytes([b'0'; 8]);
 
 /// Appends an integer.
 #[inline]
-pub(crate) fn append_int(int: i64, out: &mut Vec<u8>) {
+pub fn append_int(int: i64, out: &mut Vec<u8>) {
     if int < 0 {
         out.push(b'-');
     }

@@ -36,7 +36,7 @@ pub(super) fn is_nearest(text: &str, number: f64) -> bool {
 
 /// Whether a float is the nearest one to a quotient of numbers with at most 15 digits. Such a quotient is never a tie.
 #[inline]
-pub(crate) fn is_nearest_quotient(dividend: u64, divisor: u64, number: f64) -> bool {
+pub fn is_nearest_quotient(dividend: u64, divisor: u64, number: f64) -> bool {
     const LEADING_BIT: u64 = 1 << FRACTION_BITS;
     let bits = number.to_bits();
     let mantissa = bits % LEADING_BIT + LEADING_BIT;

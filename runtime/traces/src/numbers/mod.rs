@@ -9,8 +9,8 @@ pub(crate) mod calendar;
 mod digits;
 mod floats;
 
-pub(crate) use digits::append_int;
-pub(crate) use floats::is_nearest_quotient;
+pub use digits::append_int;
+pub use floats::is_nearest_quotient;
 
 use pasc_vm::Float;
 use serde_json::Value as Json;
@@ -32,7 +32,7 @@ pub(crate) fn confirm(is_right: bool) {
 }
 
 #[cold]
-pub(crate) fn damaged(what: &str) -> ! {
+pub fn damaged(what: &str) -> ! {
     let text = &format!("corruption detected: {what}, so a bit has flipped in memory");
     match ON_DAMAGE.get() {
         Some(stop) => stop(text),
@@ -82,7 +82,7 @@ pub(crate) fn int_text(int: i64, buffer: &mut itoa::Buffer) -> &str {
 }
 
 /// A buffer of text or of bytes.
-pub(crate) trait Sink {
+pub trait Sink {
     fn put(&mut self, text: &str);
 }
 
@@ -127,7 +127,7 @@ pub(crate) fn has_digits(text: &[u8], size: u64) -> bool {
 }
 
 /// Like [`Float::parse`].
-pub(crate) fn float(text: &str) -> Option<Float> {
+pub fn float(text: &str) -> Option<Float> {
     let number = text.parse().ok().filter(|number: &f64| !number.is_nan())?;
     confirm(floats::is_nearest(text, number));
     let overflows = number.is_infinite() && text.bytes().any(|byte| byte.is_ascii_digit());

@@ -55,7 +55,7 @@ impl Rules {
     }
 
     /// The fields that no record of any file had, and that raised no doubt, each as `Payment.amount`.
-    pub(crate) fn never_present(&self, types: &TypeTable) -> Vec<String> {
+    pub fn never_present(&self, types: &TypeTable) -> Vec<String> {
         self.used()
             .filter(|(.., column)| column.is_lacking() && !column.is_accounted_for.get())
             .map(|(record, _, column)| format!("{}.{}", types.name(record), column.name))

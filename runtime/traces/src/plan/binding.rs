@@ -18,7 +18,7 @@ const MAX_UNUSED_BYTES: usize = 100;
 
 /// What may differ if no member has the exact name.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Tolerance {
+pub enum Tolerance {
     Nothing,
     Case,
     CaseAndPunctuation,
@@ -104,7 +104,7 @@ impl Wanted {
 }
 
 /// The index of the column that a number from 1 stands for.
-pub(crate) fn position(number: &str) -> Option<usize> {
+pub fn position(number: &str) -> Option<usize> {
     if number.starts_with('+') {
         return None;
     }

@@ -6,14 +6,14 @@ use crate::spelling::{cited, names};
 use std::collections::HashMap;
 
 /// It serves one file.
-pub(crate) struct Choices {
+pub struct Choices {
     names: Vec<String>,
     spellings: Vec<FirstSpelling>,
     learned: HashMap<Box<str>, Option<usize>, foldhash::fast::RandomState>,
 }
 
 impl Choices {
-    pub(crate) fn new<'n>(names: impl Iterator<Item = &'n str>) -> Choices {
+    pub fn new<'n>(names: impl Iterator<Item = &'n str>) -> Choices {
         let names = Vec::from_iter(names.map(str::to_owned));
         Choices {
             spellings: names.iter().map(|_| FirstSpelling::default()).collect(),
@@ -24,7 +24,7 @@ impl Choices {
 
     /// The index of the name that `text` stands for.
     #[inline]
-    pub(crate) fn choose(&mut self, text: &str, clash: &Clash) -> Result<Option<usize>, String> {
+    pub fn choose(&mut self, text: &str, clash: &Clash) -> Result<Option<usize>, String> {
         match self.learned.get(text) {
             Some(index) => Ok(*index),
             None => self.learn(text, clash),

@@ -6,16 +6,16 @@
 //! [`Rules`] also remember what each field has shown so far. That can lead to an error or a doubt, but never changes how a value is read.
 
 mod absent;
-pub(crate) mod binding;
-pub(crate) mod choices;
+pub mod binding;
+pub mod choices;
 mod moved_dates;
-pub(crate) mod path;
+pub mod path;
 mod points;
-pub(crate) mod provenance;
-pub(crate) mod spellings;
+pub mod provenance;
+pub mod spellings;
 mod sums;
-pub(crate) mod table;
-pub(crate) mod target;
+pub mod table;
+pub mod target;
 
 use crate::doubt::Doubt;
 use crate::options::FieldOptions;
@@ -39,7 +39,7 @@ use table::Table;
 use target::Target;
 
 /// The rules for the records of one program.
-pub(crate) struct Rules {
+pub struct Rules {
     /// `None` over HTTP, where nobody can give options.
     options: Option<FieldOptions>,
     /// By the id of the record's type.
@@ -48,28 +48,28 @@ pub(crate) struct Rules {
     targets: Vec<OnceCell<Target>>,
     /// By the id of the enum's type.
     variants: RefCell<HashMap<u32, Choices, foldhash::fast::RandomState>>,
-    pub(crate) clash: Clash,
-    pub(crate) provenance: RefCell<Provenance>,
+    pub clash: Clash,
+    pub provenance: RefCell<Provenance>,
     /// For the last record. The parser resets it.
-    pub(crate) summed_terms: Cell<SummedTerms>,
+    pub summed_terms: Cell<SummedTerms>,
 }
 
 /// One field.
 #[derive(Default)]
-pub(crate) struct Column {
-    pub(crate) name: String,
+pub struct Column {
+    pub name: String,
     /// The member that an option gives to this field.
-    pub(crate) source: Option<String>,
-    pub(crate) spelling: Spelling,
+    pub source: Option<String>,
+    pub spelling: Spelling,
     /// Set if the source is `@line` or the like.
-    pub(crate) fact: Option<Fact>,
+    pub fact: Option<Fact>,
     /// Whether a record of the present file has had it.
     pub(crate) is_in_file: Cell<bool>,
     /// Whether an earlier file has had it, or a doubt has reported it.
     is_accounted_for: Cell<bool>,
     sum: Cell<Sum>,
     /// How often its default took the place of an empty value.
-    pub(crate) defaults: Cell<u64>,
+    pub defaults: Cell<u64>,
     mark: Cell<Option<Mark>>,
     points: Cell<points::Points>,
     order: Cell<Option<DateOrder>>,
@@ -92,7 +92,7 @@ impl Rules {
         }
     }
 
-    pub(crate) fn of_file(program: &Program, options: &FieldOptions) -> Rules {
+    pub fn of_file(program: &Program, options: &FieldOptions) -> Rules {
         let mut options = options.clone();
         // A bare name means the field of a message if there is one, and then not the fields of nested records.
         for (field, source) in std::mem::take(&mut options.columns) {
@@ -121,7 +121,7 @@ impl Rules {
     }
 
     #[inline]
-    pub(crate) fn table(&self, types: &TypeTable, record: TypeId) -> &Table {
+    pub fn table(&self, types: &TypeTable, record: TypeId) -> &Table {
         self.tables[record.0 as usize].get_or_init(|| {
             let owner = types.name(record);
             let columns = types.fields(record).iter().map(|field| {
@@ -134,7 +134,7 @@ impl Rules {
 
     /// How to convert an element of a collection.
     #[inline]
-    pub(crate) fn target(&self, types: &TypeTable, ty: TypeId) -> &Target {
+    pub fn target(&self, types: &TypeTable, ty: TypeId) -> &Target {
         self.targets[ty.0 as usize].get_or_init(|| Target::of(types, ty))
     }
 
@@ -157,7 +157,7 @@ impl Rules {
         choices.choose(text, &self.clash)
     }
 
-    pub(crate) fn column(&self, name: &str, is_meant: impl Fn(&str) -> bool) -> Column {
+    pub fn column(&self, name: &str, is_meant: impl Fn(&str) -> bool) -> Column {
         let mut column = Column {
             name: name.to_owned(),
             ..Column::default()
@@ -181,7 +181,7 @@ impl Rules {
     }
 
     #[cold]
-    pub(crate) fn explain(&self, text: &str, why: Unreadable) -> String {
+    pub fn explain(&self, text: &str, why: Unreadable) -> String {
         self.advised(format!("{} {}", cited(text), why.problem()), why.advice())
     }
 
@@ -200,7 +200,7 @@ impl Rules {
     }
 
     /// Another file may have other columns and spellings.
-    pub(crate) fn start_file(&self) {
+    pub fn start_file(&self) {
         self.variants.take();
         for table in self.tables.iter().filter_map(OnceCell::get) {
             table.start_file();
@@ -208,30 +208,25 @@ impl Rules {
     }
 
     /// `envelope` has the names that options such as `--time-field` use.
-    pub(crate) fn doubts_at_end(
-        &self,
-        types: &TypeTable,
-        file: &str,
-        envelope: &[&str],
-    ) -> Vec<Doubt> {
+    pub fn doubts_at_end(&self, types: &TypeTable, file: &str, envelope: &[&str]) -> Vec<Doubt> {
         let mut doubts = self.missing_fields(types, file, envelope);
         doubts.extend(self.clash.take_doubt(file));
         doubts
     }
 
     /// How often a default took the place of an empty value.
-    pub(crate) fn defaults(&self) -> u64 {
+    pub fn defaults(&self) -> u64 {
         self.used().map(|(.., column)| column.defaults.get()).sum()
     }
 }
 
 impl Column {
     /// The name to look for in a record.
-    pub(crate) fn wanted(&self) -> &str {
+    pub fn wanted(&self) -> &str {
         self.source.as_deref().unwrap_or(&self.name)
     }
 
-    pub(crate) fn start_file(&self) {
+    pub fn start_file(&self) {
         self.is_accounted_for
             .update(|was| was | self.is_in_file.take());
         self.sum.take();
@@ -243,7 +238,7 @@ impl Column {
     }
 
     /// `text` is that of `raw`, without the spaces around it.
-    pub(crate) fn number<'t>(
+    pub fn number<'t>(
         &self,
         raw: Raw,
         text: &'t str,
@@ -293,11 +288,11 @@ impl Column {
 
     /// The time of the record before, if this is its text.
     #[inline]
-    pub(crate) fn last_time(&self, text: &str) -> Option<i64> {
+    pub fn last_time(&self, text: &str) -> Option<i64> {
         self.last_time.get(text)
     }
 
-    pub(crate) fn micros(&self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
+    pub fn micros(&self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
         if let Some(micros) = self.last_time(text) {
             return Ok(micros);
         }

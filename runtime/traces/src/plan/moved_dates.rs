@@ -14,7 +14,7 @@ impl Column {
 
 impl Rules {
     /// The doubts at the end of a file. `clock` is the column for `now`.
-    pub(crate) fn moved_dates(&self, clock: &Column, file: &str) -> Vec<Doubt> {
+    pub fn moved_dates(&self, clock: &Column, file: &str) -> Vec<Doubt> {
         let columns = self.used().map(|(.., column)| column).chain([clock]);
         let doubts = columns.filter_map(|column| {
             let date = cited(&column.moved_date.take()?);

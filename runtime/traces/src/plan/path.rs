@@ -12,8 +12,8 @@ use std::borrow::Cow;
 const WHOLE: usize = 0;
 const FIRST_STEP: usize = 1;
 
-pub(crate) struct Path {
-    pub(crate) text: String,
+pub struct Path {
+    pub text: String,
     first_point: Option<usize>,
     tolerance: Tolerance,
     learns: bool,
@@ -25,7 +25,7 @@ pub(crate) struct Path {
 }
 
 impl Path {
-    pub(crate) fn new(text: &str, tolerance: Tolerance, learns: bool) -> Path {
+    pub fn new(text: &str, tolerance: Tolerance, learns: bool) -> Path {
         let mut wanted = vec![Wanted::named_or_numbered(text, tolerance)];
         if let Some((first, _)) = text.split_once('.') {
             wanted.push(Wanted::named(first, tolerance));
@@ -41,7 +41,7 @@ impl Path {
         }
     }
 
-    pub(crate) fn start_file(&mut self) {
+    pub fn start_file(&mut self) {
         self.binding.start_file();
         self.rest = None;
     }
@@ -75,7 +75,7 @@ impl Path {
     }
 
     /// The value and its text, which `option` needs in every record.
-    pub(crate) fn require<'r, 't>(
+    pub fn require<'r, 't>(
         &mut self,
         fields: &Fields<'r, 't>,
         option: &str,

@@ -31,7 +31,7 @@ impl Column {
 
 impl Rules {
     /// The doubts at the end of a table in which `cell` has a decimal comma.
-    pub(crate) fn unclear_points(&self, file: &str, cell: &str) -> Option<Doubt> {
+    pub fn unclear_points(&self, file: &str, cell: &str) -> Option<Doubt> {
         let mut columns = self.used().map(|(.., column)| column);
         let unclear = columns.find(|column| column.points.get() == Points::Unclear)?;
         let text = format!(

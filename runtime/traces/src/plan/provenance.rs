@@ -4,7 +4,7 @@ use crate::numbers::push_int;
 
 /// What a reader knows about a record, besides its fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Fact {
+pub enum Fact {
     File,
     Line,
     Text,
@@ -13,7 +13,7 @@ pub(crate) enum Fact {
 }
 
 impl Fact {
-    pub(crate) fn of_column(column: &str) -> Option<Fact> {
+    pub fn of_column(column: &str) -> Option<Fact> {
         match column {
             "@file" => Some(Fact::File),
             "@line" => Some(Fact::Line),
@@ -26,22 +26,22 @@ impl Fact {
 
 /// The facts about the present record. They stay empty in a trace.
 #[derive(Default)]
-pub(crate) struct Provenance {
-    pub(crate) file: String,
+pub struct Provenance {
+    pub file: String,
     line: String,
     text: String,
-    pub(crate) reason: String,
+    pub reason: String,
 }
 
 impl Provenance {
-    pub(crate) fn start_record(&mut self, line: u64, text: &[u8]) {
+    pub fn start_record(&mut self, line: u64, text: &[u8]) {
         self.line.clear();
         push_int(line.cast_signed(), &mut self.line);
         self.text.clear();
         self.text += &String::from_utf8_lossy(text);
     }
 
-    pub(crate) fn get(&self, fact: Fact) -> Option<&str> {
+    pub fn get(&self, fact: Fact) -> Option<&str> {
         let value = match fact {
             Fact::File => &self.file,
             Fact::Line => &self.line,

@@ -76,7 +76,7 @@ impl FirstSpelling {
 
 /// The first two spellings of the present file that may have been confused.
 #[derive(Default)]
-pub(crate) struct Clash(RefCell<Option<String>>);
+pub struct Clash(RefCell<Option<String>>);
 
 impl Clash {
     pub(super) fn take_doubt(&self, file: &str) -> Option<Doubt> {

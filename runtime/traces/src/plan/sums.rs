@@ -52,7 +52,7 @@ impl Rules {
     }
 
     /// Whether the first number of a field is the sum of all later ones.
-    pub(crate) fn starts_with_sum(&self) -> bool {
+    pub fn starts_with_sum(&self) -> bool {
         let mut sums = self.used().map(|(.., column)| column.sum.get());
         sums.any(|sum| sum.terms > 2 && is_near(sum.first, sum.total - sum.first, ROUNDING_ERROR))
     }

@@ -12,13 +12,13 @@ use pasc_vm::types::{TypeId, TypeTable};
 use std::cell::{Cell, OnceCell, RefCell, RefMut};
 
 /// Types are not recursive, so a table is in use for at most one record at a time.
-pub(crate) struct Table {
+pub struct Table {
     /// This and the next have an entry for each field.
-    pub(crate) columns: Vec<Column>,
+    pub columns: Vec<Column>,
     pub(crate) fills: Vec<Fill>,
     pub(super) binding: RefCell<Binding>,
     /// For an object that the reader has not scanned, such as one in a cell.
-    pub(crate) nodes: RefCell<Vec<Node>>,
+    pub nodes: RefCell<Vec<Node>>,
     pub(super) was_used: Cell<bool>,
     /// Whether the present file has given it rows of a table.
     pub(super) has_rows: Cell<bool>,
@@ -26,24 +26,24 @@ pub(crate) struct Table {
 
 /// How a field gets its bytes.
 pub(crate) struct Fill {
-    pub(crate) target: Target,
+    pub target: Target,
     /// Set if an option names a path, which is tried if no member has that very name.
     path: Option<RefCell<Path>>,
     /// Set once a record has left the field out.
-    pub(crate) default: OnceCell<EncodedDefault>,
+    pub default: OnceCell<EncodedDefault>,
 }
 
 pub(crate) struct EncodedDefault {
-    pub(crate) bytes: Vec<u8>,
+    pub bytes: Vec<u8>,
     /// What it counts towards the limit for defaults.
-    pub(crate) memory: usize,
+    pub memory: usize,
 }
 
 /// A record whose members have been matched with the fields.
 pub(crate) struct Bound<'b, 'r, 't> {
     table: &'b Table,
     binding: RefMut<'b, Binding>,
-    pub(crate) fields: &'b Fields<'r, 't>,
+    pub fields: &'b Fields<'r, 't>,
     clash: &'b Clash,
 }
 

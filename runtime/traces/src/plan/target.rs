@@ -5,11 +5,11 @@ use crate::spelling::dates::is_date;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 #[derive(Clone, Copy)]
-pub(crate) struct Target {
-    pub(crate) ty: TypeId,
+pub struct Target {
+    pub ty: TypeId,
     pub(crate) is_option: bool,
     /// The type that a value is read as, if it is not empty. That is the content of an option, unless the option must name it.
-    pub(crate) present: TypeId,
+    pub present: TypeId,
     pub(crate) conversion: Conversion,
 }
 
@@ -34,7 +34,7 @@ pub(crate) enum Conversion {
 }
 
 impl Target {
-    pub(crate) fn of(types: &TypeTable, ty: TypeId) -> Target {
+    pub fn of(types: &TypeTable, ty: TypeId) -> Target {
         let (is_option, present) = match types.get(ty) {
             Some(Type::Option { value }) if is_named(types, *value) => (true, ty),
             Some(Type::Option { value }) => (true, *value),
@@ -65,7 +65,7 @@ impl Target {
 
     /// Whether spaces count, and an empty text is a value.
     #[inline]
-    pub(crate) fn is_text(self) -> bool {
+    pub fn is_text(self) -> bool {
         matches!(self.conversion, Conversion::Text | Conversion::Bytes)
     }
 }

@@ -2,16 +2,16 @@
 
 use wide::u8x16;
 
-pub(super) const BLOCK_BYTES: usize = 16;
+pub const BLOCK_BYTES: usize = 16;
 
 /// Each search gives a mask, whose lowest bit stands for the first byte.
 #[derive(Clone, Copy)]
-pub(super) struct Block(u8x16);
+pub struct Block(u8x16);
 
 impl Block {
     /// The start of `bytes`. If they are too few, line breaks follow them.
     #[inline]
-    pub(super) fn of(bytes: &[u8]) -> Block {
+    pub fn of(bytes: &[u8]) -> Block {
         match bytes.first_chunk() {
             Some(block) => Block(u8x16::new(*block)),
             None => Block::padded(bytes),
@@ -26,7 +26,7 @@ impl Block {
     }
 
     #[inline]
-    pub(super) fn equal_to(self, byte: u8) -> u32 {
+    pub fn equal_to(self, byte: u8) -> u32 {
         self.0
             .cmp_eq(u8x16::splat(byte))
             .move_mask()

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 /// The members of a record. Each has an index, though those of an object are not consecutive.
 #[derive(Clone, Copy)]
-pub(crate) enum Fields<'r, 't> {
+pub enum Fields<'r, 't> {
     Row(Row<'t>),
     /// The parts of a line of plain text.
     Line {
@@ -19,26 +19,26 @@ pub(crate) enum Fields<'r, 't> {
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Row<'t> {
-    pub(super) names: &'t [String],
-    pub(super) text: &'t str,
+pub struct Row<'t> {
+    pub names: &'t [String],
+    pub text: &'t str,
     /// A short row has fewer cells than names.
-    pub(super) cells: &'t [Range<usize>],
-    pub(super) between_commas: bool,
+    pub cells: &'t [Range<usize>],
+    pub between_commas: bool,
 }
 
 /// The members of a JSON object, or the elements of an array.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Parts<'r, 't> {
-    pub(super) text: &'t str,
-    pub(super) nodes: &'r [Node],
+pub struct Parts<'r, 't> {
+    pub text: &'t str,
+    pub nodes: &'r [Node],
 }
 
 #[derive(Clone, Copy)]
-pub(crate) struct Value<'r, 't> {
-    pub(crate) raw: Raw<'t>,
+pub struct Value<'r, 't> {
+    pub raw: Raw<'t>,
     /// It is empty if they have not been found yet, as for JSON inside a string.
-    pub(crate) parts: Parts<'r, 't>,
+    pub parts: Parts<'r, 't>,
     /// Whether the scanner has found it to be a JSON string without escapes.
     is_plain_string: bool,
 }
@@ -60,9 +60,9 @@ impl<'t> Value<'_, 't> {
 #[derive(Clone, Copy)]
 pub(crate) struct Verbatim<'t> {
     /// The same as [`Raw::text`].
-    pub(crate) text: &'t str,
+    pub text: &'t str,
     /// These two are as for [`Raw`], if the value is not for an `int`.
-    pub(crate) is_text: bool,
+    pub is_text: bool,
     pub(crate) trusts_point: bool,
 }
 
@@ -112,7 +112,7 @@ impl<'t> From<Raw<'t>> for Value<'_, 't> {
 
 impl<'r, 't> Fields<'r, 't> {
     #[inline(always)]
-    pub(crate) fn value(&self, index: usize) -> Value<'r, 't> {
+    pub fn value(&self, index: usize) -> Value<'r, 't> {
         match self {
             Fields::Row(row) => Value::from(Raw::Cell {
                 text: row
@@ -130,7 +130,7 @@ impl<'r, 't> Fields<'r, 't> {
         }
     }
 
-    pub(crate) fn name(&self, index: usize) -> Cow<'t, str> {
+    pub fn name(&self, index: usize) -> Cow<'t, str> {
         match self {
             Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => {
                 Cow::Borrowed(&names[index])
@@ -163,7 +163,7 @@ impl<'r, 't> Fields<'r, 't> {
     }
 
     /// The number of columns, if this is a row of a table.
-    pub(crate) fn columns(&self) -> Option<usize> {
+    pub fn columns(&self) -> Option<usize> {
         match self {
             Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => Some(names.len()),
             Fields::Listed(members @ [first, ..]) if matches!(first.value, Raw::Cell { .. }) => {
@@ -173,7 +173,7 @@ impl<'r, 't> Fields<'r, 't> {
         }
     }
 
-    pub(crate) fn members(&self) -> Vec<Member<'t>> {
+    pub fn members(&self) -> Vec<Member<'t>> {
         let member = |index| Member {
             name: self.name(index),
             value: self.value(index).raw,
@@ -195,7 +195,7 @@ impl<'r, 't> Parts<'r, 't> {
     }
 
     #[inline]
-    pub(crate) fn is_empty(self) -> bool {
+    pub fn is_empty(self) -> bool {
         self.nodes.is_empty()
     }
 
@@ -234,12 +234,12 @@ impl<'r, 't> Parts<'r, 't> {
 
     /// With its escapes.
     #[inline]
-    pub(crate) fn written_key(self, index: usize) -> &'t [u8] {
+    pub fn written_key(self, index: usize) -> &'t [u8] {
         &self.text.as_bytes()[self.nodes[index].key.clone()]
     }
 
     #[inline(always)]
-    pub(crate) fn value(self, index: usize) -> Value<'r, 't> {
+    pub fn value(self, index: usize) -> Value<'r, 't> {
         let node = &self.nodes[index];
         Value {
             raw: Raw::Json(&self.text[node.value.clone()]),

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::fmt;
 
 /// The most fields of one record.
-pub(crate) const MAX_MEMBERS: usize = 1 << 16;
+pub const MAX_MEMBERS: usize = 1 << 16;
 
 /// A value before its type is known.
 #[derive(Clone, Copy, Debug)]

@@ -29,7 +29,7 @@ enum State {
 }
 
 /// What follows the punctuation.
-pub(crate) enum Next {
+pub enum Next {
     Value,
     /// An array has ended.
     Closed,
@@ -37,7 +37,7 @@ pub(crate) enum Next {
 }
 
 /// Why there is no next object.
-pub(crate) enum Fault {
+pub enum Fault {
     /// The line, and what is wrong in it.
     Malformed(u64, String),
     Read(io::Error),
@@ -52,7 +52,7 @@ impl From<io::Error> for Fault {
 /// Splits a stream into JSON values, in any encoding that [`crate::text`] knows.
 pub struct Objects {
     name: String,
-    pub(crate) window: Window,
+    pub window: Window,
     state: State,
     /// The line on which the last value starts.
     line: u64,
@@ -61,7 +61,7 @@ pub struct Objects {
     /// The last line on which one object directly follows another, as after `cat`. It can be long, so its end is not looked for again.
     joined_line: u64,
     /// The text of the last value, if that is wanted. Parsing rounds its numbers to floats.
-    pub(crate) text: Option<Vec<u8>>,
+    pub text: Option<Vec<u8>>,
 }
 
 impl Objects {
@@ -70,7 +70,7 @@ impl Objects {
         Objects::with_window(name, Window::default())
     }
 
-    pub(crate) fn with_window(name: &str, window: Window) -> Objects {
+    pub fn with_window(name: &str, window: Window) -> Objects {
         Objects {
             name: name.to_owned(),
             window,
@@ -88,7 +88,7 @@ impl Objects {
     }
 
     /// Whether the next value has to be read from the input.
-    pub(crate) fn is_drained(&self) -> bool {
+    pub fn is_drained(&self) -> bool {
         let is_gap = |byte: &u8| is_space(*byte) || *byte == b',';
         self.window.bytes().iter().all(is_gap)
     }
@@ -105,7 +105,7 @@ impl Objects {
     }
 
     /// Lets `read` try the next line outside of an array. The line stays unread if that gives `None`.
-    pub(crate) fn read_line<T>(
+    pub fn read_line<T>(
         &mut self,
         input: &mut impl BufRead,
         read: impl FnOnce(&[u8]) -> Option<T>,
@@ -119,7 +119,7 @@ impl Objects {
         Ok(read(&self.window.bytes()[..length]).inspect(|_| self.window.skip_line(length)))
     }
 
-    pub(crate) fn problem(&self, fault: Fault) -> Problem {
+    pub fn problem(&self, fault: Fault) -> Problem {
         let name = &self.name;
         match fault {
             Fault::Malformed(line, text) => Problem::Malformed(format!("{name}:{line}: {text}")),
@@ -142,12 +142,12 @@ impl Objects {
     }
 
     /// Continues inside an array whose `[` the caller has skipped.
-    pub(crate) fn open_array(&mut self) {
+    pub fn open_array(&mut self) {
         self.state = State::Opened;
     }
 
     /// Skips a valid value that the caller has parsed.
-    pub(crate) fn skip_value(&mut self, length: usize) {
+    pub fn skip_value(&mut self, length: usize) {
         self.window.skip(length);
         if self.state == State::AfterError {
             self.state = State::AfterElement;
@@ -155,7 +155,7 @@ impl Objects {
     }
 
     /// Skips punctuation. An element of an array counts as malformed until it has been parsed.
-    pub(crate) fn seek(&mut self, input: &mut impl BufRead) -> Result<Next, Fault> {
+    pub fn seek(&mut self, input: &mut impl BufRead) -> Result<Next, Fault> {
         use State::{AfterComma, AfterElement, AfterError, Bare, Opened, Start};
         loop {
             let byte = self.skip_space(input)?;
@@ -182,7 +182,7 @@ impl Objects {
     }
 
     /// Skips white space, and byte order marks, which files keep when they are joined. Returns the next byte.
-    pub(crate) fn skip_space(&mut self, input: &mut impl BufRead) -> io::Result<Option<u8>> {
+    pub fn skip_space(&mut self, input: &mut impl BufRead) -> io::Result<Option<u8>> {
         let mut skipped = 0;
         while let Some(byte) = self.window.at(input, 0)? {
             self.window.check_gap(skipped)?;
@@ -302,7 +302,7 @@ impl Objects {
     }
 
     /// Where the malformed value at the start of the window most likely ends. It takes at least one byte.
-    pub(crate) fn malformed_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
+    pub fn malformed_length(&mut self, input: &mut impl BufRead) -> io::Result<usize> {
         let (in_array, indent) = (self.state != State::Bare, self.indented.1);
         let is_object = self.window.bytes().first() == Some(&b'{');
         let mut nesting = Nesting::default();
@@ -341,8 +341,8 @@ impl Objects {
 
 /// Follows brackets and strings in text that may not be valid JSON.
 #[derive(Default)]
-pub(crate) struct Nesting {
-    pub(crate) depth: i64,
+pub struct Nesting {
+    pub depth: i64,
     in_string: bool,
     is_escaped: bool,
     /// The last byte outside of strings that is not white space.
@@ -351,7 +351,7 @@ pub(crate) struct Nesting {
 
 impl Nesting {
     /// Takes the next byte. Returns whether it stands outside of strings.
-    pub(crate) fn take(&mut self, byte: u8) -> bool {
+    pub fn take(&mut self, byte: u8) -> bool {
         if self.in_string {
             self.in_string = self.is_escaped || byte != b'"';
             self.is_escaped = !self.is_escaped && byte == b'\\';

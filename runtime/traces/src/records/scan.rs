@@ -13,25 +13,25 @@ const MAX_DEPTH: usize = 32;
 
 /// A member of an object, or an element of an array. The nodes of its parts follow it.
 #[derive(Clone)]
-pub(crate) struct Node {
+pub struct Node {
     /// Without its quotes.
-    pub(super) key: Range<usize>,
-    pub(super) value: Range<usize>,
+    pub key: Range<usize>,
+    pub value: Range<usize>,
     /// The number of its parts, at any depth.
-    pub(super) parts: usize,
+    pub parts: usize,
     /// Whether the value is a string without escapes.
     pub(super) is_plain_string: bool,
 }
 
 /// A valid object.
-pub(super) struct Object {
-    pub(super) length: usize,
+pub struct Object {
+    pub length: usize,
     /// The index of the node of its last member.
-    pub(super) last_member: Option<usize>,
+    pub last_member: Option<usize>,
 }
 
 /// Fills `nodes` with the parts of the object that `bytes` start with. The caller checks that they are UTF-8.
-pub(super) fn object(bytes: &[u8], nodes: &mut Vec<Node>) -> Option<Object> {
+pub fn object(bytes: &[u8], nodes: &mut Vec<Node>) -> Option<Object> {
     nodes.clear();
     let mut scanner = Scanner {
         bytes,

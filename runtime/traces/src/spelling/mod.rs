@@ -6,7 +6,7 @@ pub(crate) mod dates;
 pub mod formats;
 pub mod names;
 pub mod numbers;
-pub(crate) mod short;
+pub mod short;
 pub mod times;
 mod zone_data;
 pub mod zones;
@@ -113,7 +113,7 @@ pub enum Unreadable {
 
 impl Unreadable {
     /// What to say after the value.
-    pub(crate) fn problem(self) -> &'static str {
+    pub fn problem(self) -> &'static str {
         match self {
             Unreadable::NotNumber => "is not a number",
             Unreadable::AmbiguousNumber => {
@@ -225,7 +225,7 @@ pub fn cited(text: &str) -> String {
 }
 
 /// The start of a text from a file, as the value of an option in a shell.
-pub(crate) fn as_argument(text: &str) -> String {
+pub fn as_argument(text: &str) -> String {
     const MAX_CHARS: usize = 100;
     let printable = text
         .chars()

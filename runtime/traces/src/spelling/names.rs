@@ -34,7 +34,7 @@ pub(crate) fn is_misspelling(left: &str, right: &str) -> bool {
 }
 
 /// The index of the name that stands for `wanted`. The error has the indexes of two names that fit equally well.
-pub(crate) fn find<'n>(
+pub fn find<'n>(
     wanted: &str,
     names: impl Iterator<Item = &'n str> + Clone,
     is_close: impl Fn(&str, &str) -> bool,

@@ -234,7 +234,7 @@ impl<'t> Number<'t> {
     }
 
     /// This many units, in whole microseconds.
-    pub(crate) fn micros(&self, unit_nanos: i64) -> Result<i64, Unreadable> {
+    pub fn micros(&self, unit_nanos: i64) -> Result<i64, Unreadable> {
         let (whole, fraction, _) = self.parts()?;
         let unit = i128::from(unit_nanos);
         let nanos =
@@ -294,12 +294,7 @@ fn is_grouped(whole: &str, separator: char) -> bool {
 
 /// Appends a `Decimal` as `19.99`, with at least `places` digits after the point. Returns `None`, and appends nothing, if the fields do
 /// not form a valid one.
-pub(crate) fn write_decimal(
-    whole: i64,
-    fraction: i64,
-    places: u32,
-    out: &mut impl Sink,
-) -> Option<()> {
+pub fn write_decimal(whole: i64, fraction: i64, places: u32, out: &mut impl Sink) -> Option<()> {
     let [size, units] = [whole, fraction].map(i64::unsigned_abs);
     if size.max(units) >= DECIMAL_ONE || whole.signum() * fraction.signum() < 0 {
         return None;

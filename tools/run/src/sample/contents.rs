@@ -7,8 +7,12 @@ use indexmap::IndexMap;
 use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_job::feed::skippable;
+use pasc_job::read::{Found, Records};
 use pasc_traces::Problem;
-use pasc_traces::foreign::{self, Found, Members, Options, Records};
+use pasc_traces::options::Options;
+use pasc_traces::plan::path::named;
+use pasc_traces::records::members::Members;
+use pasc_traces::records::members::minified;
 use pasc_traces::spelling::names::alike;
 use std::path::Path;
 
@@ -115,7 +119,7 @@ fn add(
 ) -> Result<(), String> {
     survey.line = found.line;
     let written = match &options.type_field {
-        Some(field) => foreign::named(found.members, "--type-field", field)?.1,
+        Some(field) => named(found.members, "--type-field", field)?.1,
         None => options.message.as_deref().unwrap_or_default().into(),
     };
     let index = match messages.keys().position(|name| alike(name, &written)) {
@@ -143,7 +147,7 @@ fn add(
     let Some(field) = &options.body_field else {
         return survey.add_record(&mut messages[index], found.members, 0);
     };
-    let (_, body) = foreign::named(found.members, "--body-field", field)?;
+    let (_, body) = named(found.members, "--body-field", field)?;
     survey.add_record(&mut messages[index], &Members::parse(&body)?.0, 0)
 }
 
@@ -175,7 +179,7 @@ fn copy(records: &Records, options: &Options, first: &[String]) -> (String, Stri
     }
     let mut json = format!(
         "[\n{}\n]",
-        Vec::from_iter(first.iter().map(|record| foreign::minified(record))).join(",\n")
+        Vec::from_iter(first.iter().map(|record| minified(record))).join(",\n")
     );
     for key in options.records.iter().flat_map(|path| path.rsplit('.')) {
         json = format!("{{{}: {json}}}", serde_json::Value::from(key));

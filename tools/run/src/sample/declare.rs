@@ -4,7 +4,7 @@ use super::names;
 use super::shape::{Object, Shape};
 use super::values::{Values, Verdict, WhyText};
 use indexmap::IndexMap;
-use pasc_traces::foreign::FieldOptions;
+use pasc_traces::options::FieldOptions;
 use pasc_traces::spelling::cited;
 use pasc_traces::spelling::names::alike;
 use std::collections::BTreeSet;

@@ -1,6 +1,7 @@
 //! Finds the text for `--footer`. A wrong footer would drop records, so the caller reads the file again, and counts them.
 
-use pasc_traces::foreign::{Found, Raw};
+use pasc_job::read::Found;
+use pasc_traces::records::members::Raw;
 
 /// The most lines of remarks below a table.
 pub(super) const MAX_LINES: u64 = 30;

@@ -5,7 +5,9 @@ use crate::cli::files::{DELIMITERS, FileArgs};
 use pasc_console::exit::Failed;
 use pasc_job::options::files::TextLayout;
 use pasc_job::options::words;
-use pasc_traces::foreign::{Layout, Member, Members, Raw, Text};
+use pasc_job::read::Layout;
+use pasc_traces::options::Text;
+use pasc_traces::records::members::{Member, Members, Raw};
 use std::path::Path;
 
 /// Options with which the user says that the file is not plain text.

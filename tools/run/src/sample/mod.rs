@@ -32,13 +32,15 @@ use pasc_job::options::files::Order;
 use pasc_job::options::printing::DurationForm;
 use pasc_job::options::{JobArgs, words};
 use pasc_job::plan::Plan;
+use pasc_job::read::{Files, Parser, Step};
+use pasc_job::read::{Records, Stream};
 use pasc_job::replay::Replay;
 use pasc_job::world::start_machines;
 use pasc_lang::SourceFile;
+use pasc_traces::Problem;
 use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::foreign::{Options, Records, Stream};
+use pasc_traces::options::Options;
 use pasc_traces::spelling::cited;
-use pasc_traces::{Files, Parser, Problem, Step};
 use pasc_vm::Program;
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -192,7 +194,7 @@ impl Request<'_> {
 
     /// Checks that the program can handle the records of the copy.
     fn check_copy(&self, plan: &Plan, text: String) -> Result<(), Failed> {
-        let open: pasc_traces::intake::Opener =
+        let open: pasc_job::read::intake::Opener =
             std::sync::Arc::new(move |_| Ok(Box::new(std::io::Cursor::new(text.clone()))));
         let mut copy = Replay::new(plan, Feed::open(&plan.reading, plan.processes(), open)?);
         let mut machines = start_machines(plan, None)?;
@@ -260,7 +262,7 @@ impl Sample {
 fn open(path: &Path, options: &Options) -> Result<Records, Failed> {
     let name = path.display().to_string();
     let stream =
-        pasc_traces::intake::open(path).and_then(|file| Stream::new(file, options.encoding));
+        pasc_job::read::intake::open(path).and_then(|file| Stream::new(file, options.encoding));
     let stream = stream.map_err(|error| Failed::read(&name, &error))?;
     Ok(Records::open(&name, stream, options, None)?)
 }

@@ -3,7 +3,7 @@
 use deunicode::deunicode;
 use heck::{ToSnakeCase, ToUpperCamelCase};
 use pasc_lang::SourceFile;
-use pasc_traces::foreign::FieldOptions;
+use pasc_traces::options::FieldOptions;
 use std::collections::BTreeSet;
 use std::sync::LazyLock;
 

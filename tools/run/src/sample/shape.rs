@@ -3,7 +3,8 @@
 use super::names;
 use super::values::{Value, Values};
 use indexmap::IndexMap;
-use pasc_traces::foreign::{Member, Members, Options, Raw};
+use pasc_traces::options::Options;
+use pasc_traces::records::members::{Member, Members, Raw};
 use pasc_traces::spelling::{Setting, Spelling};
 use serde_json::value::RawValue;
 

@@ -5,7 +5,7 @@
 use super::numbers::Numbers;
 use super::order::Steps;
 use super::times::Times;
-use pasc_traces::foreign::Raw;
+use pasc_traces::records::members::Raw;
 use pasc_traces::spelling::{Spelling, cited};
 use std::collections::BTreeSet;
 use std::fmt;

@@ -3,7 +3,8 @@
 use crate::snapshots::sides::Sides;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{coloured, count, say};
-use pasc_traces::{Reader, Whose, jsonl};
+use pasc_job::read::Reader;
+use pasc_traces::{Whose, jsonl};
 use std::path::Path;
 
 /// Compares two traces record by record.

@@ -9,7 +9,8 @@ use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
 use pasc_job::code_check;
 use pasc_job::feed::{Reading, Records};
-use pasc_traces::{Form, Whose};
+use pasc_job::read::Form;
+use pasc_traces::Whose;
 use pasc_vm::program::marks::Marks;
 use std::path::Path;
 

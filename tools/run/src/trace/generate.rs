@@ -4,9 +4,10 @@
 
 use super::writer::Writer;
 use pasc_console::exit::{Code, Failed};
+use pasc_job::read::Form;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::random::{Random, Values};
-use pasc_traces::{Form, MAX_TIME, Record, Whose, jsonl};
+use pasc_traces::{MAX_TIME, Record, Whose, jsonl};
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use pasc_vm::program::{HandlerKind, MessageId, Program};
 use pasc_vm::types::TypeId;

@@ -4,7 +4,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Target;
 use pasc_console::report::{count, say};
 use pasc_host::sides::both;
-use pasc_traces::{Form, Record, Whose, frames, jsonl, shown};
+use pasc_job::read::Form;
+use pasc_traces::{Record, Whose, frames, jsonl, shown};
 use std::path::Path;
 
 /// A trace that is being written; the file is whole or as before.

@@ -187,7 +187,7 @@ pub(super) fn as_tested(given: &Job) -> Option<(Job, String)> {
 }
 
 fn is_own_format(trace: &Path) -> bool {
-    pasc_traces::Form::of_name(trace) == Some(pasc_traces::Form::Frames)
+    pasc_job::read::Form::of_name(trace) == Some(pasc_job::read::Form::Frames)
         || trace.is_file() && is_trace(trace)
 }
 

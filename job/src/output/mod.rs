@@ -1,0 +1,170 @@
+//! Writes the outputs of a run as lines of JSON or CSV, by a [plan] for each type of message.
+
+mod csv;
+mod plan;
+#[cfg(test)]
+mod tests;
+
+use csv::Rows;
+use pasc_traces::json::{self, Style};
+use pasc_traces::notation::body::Cursor;
+use pasc_traces::notation::places::Places;
+use pasc_traces::numbers;
+use pasc_traces::spelling::times::Durations;
+use pasc_vm::frame::Frame;
+use pasc_vm::types::{TypeId, TypeTable};
+use plan::{Member, Pen, Plan, quote};
+
+/// How the values in results are written.
+#[derive(Clone, Default, Debug)]
+pub struct Looks {
+    pub durations: Durations,
+    /// Whether to use [`Style::People`].
+    pub is_for_people: bool,
+    /// Pads decimals and floats to this many digits after the point, and never rounds. Each entry is for all fields, or for one
+    /// that is named as `net` or `Invoice.net`.
+    pub places: Vec<(Option<String>, u32)>,
+}
+
+impl Looks {
+    /// The style, which has no places.
+    pub fn style(&self) -> Style {
+        if self.is_for_people {
+            Style::People(self.durations)
+        } else {
+            Style::Readable(self.durations)
+        }
+    }
+}
+
+/// What a line has of a message.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub enum Lines {
+    /// The whole frame, as in [`pasc_traces::jsonl::output_line`].
+    Messages {
+        names_sender: bool,
+    },
+    Bodies,
+    Csv {
+        escapes_formulas: bool,
+    },
+}
+
+/// Writes the messages of one type.
+pub struct MessageWriter<'p> {
+    types: &'p TypeTable,
+    looks: Looks,
+    layout: Layout,
+    scratch: String,
+    /// Whether a message has had a `Date` that does not exist.
+    pub has_invalid_date: bool,
+}
+
+enum Layout {
+    Messages {
+        names_sender: bool,
+        /// What stands between the receiver and the body.
+        middle: String,
+        body: Plan,
+    },
+    Bodies(Plan),
+    Csv(Rows, Vec<Member>),
+}
+
+impl<'p> MessageWriter<'p> {
+    pub fn new(types: &'p TypeTable, record: TypeId, lines: Lines, looks: &Looks) -> Self {
+        let (style, places) = (looks.style(), Places::new(&looks.places));
+        let mut looks = looks.clone();
+        let layout = match lines {
+            Lines::Messages { names_sender } => {
+                let mut middle = ", \"type\": ".to_owned();
+                json::quote(&types.name(record), &mut middle);
+                looks = Looks::default();
+                Layout::Messages {
+                    names_sender,
+                    middle: middle + ", \"body\": ",
+                    body: Plan::new(Style::Plain, Places::default(), types, record),
+                }
+            }
+            Lines::Bodies => Layout::Bodies(Plan::new(style, places, types, record)),
+            Lines::Csv { escapes_formulas } => {
+                let rows = Rows {
+                    escapes_formulas,
+                    escaped: 0,
+                };
+                Layout::Csv(rows, Member::all(style, places, types, record))
+            }
+        };
+        MessageWriter {
+            types,
+            looks,
+            layout,
+            scratch: String::new(),
+            has_invalid_date: false,
+        }
+    }
+
+    /// Appends a line. Returns `None`, and appends nothing, if the body is no value of the type.
+    pub fn push(&mut self, frame: &Frame, out: &mut Vec<u8>) -> Option<()> {
+        let start = out.len();
+        let mut pen = Pen {
+            style: match self.layout {
+                Layout::Messages { .. } => Style::Plain,
+                _ => self.looks.style(),
+            },
+            places: Places::new(&self.looks.places),
+            types: self.types,
+            input: Cursor(frame.body),
+            out,
+            scratch: &mut self.scratch,
+            has_invalid_date: false,
+        };
+        if self.layout.push(frame, &mut pen).is_none() || !pen.input.0.is_empty() {
+            out.truncate(start);
+            return None;
+        }
+        self.has_invalid_date |= pen.has_invalid_date;
+        Some(())
+    }
+
+    /// The cells that got a `'` in front, so that a spreadsheet does not run them.
+    pub fn escaped_cells(&self) -> u64 {
+        match &self.layout {
+            Layout::Csv(rows, _) => rows.escaped,
+            _ => 0,
+        }
+    }
+}
+
+impl Layout {
+    #[inline]
+    fn push(&mut self, frame: &Frame, pen: &mut Pen) -> Option<()> {
+        match self {
+            Layout::Messages {
+                names_sender,
+                middle,
+                body,
+            } => {
+                pen.out.push(b'{');
+                if *names_sender {
+                    pen.out.extend_from_slice(b"\"from\": ");
+                    quote(frame.sender.as_bytes(), pen.out)?;
+                    pen.out.extend_from_slice(b", ");
+                }
+                pen.out.extend_from_slice(b"\"to\": ");
+                quote(frame.destination.as_bytes(), pen.out)?;
+                pen.out.extend_from_slice(middle.as_bytes());
+                pen.value(body)?;
+                pen.out.extend_from_slice(b", \"crc\": ");
+                numbers::append_int(frame.crc.into(), pen.out);
+                pen.out.extend_from_slice(b"}\n");
+            }
+            Layout::Bodies(body) => {
+                pen.value(body)?;
+                pen.out.push(b'\n');
+            }
+            Layout::Csv(rows, members) => rows.push(pen, members)?,
+        }
+        Some(())
+    }
+}

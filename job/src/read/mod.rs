@@ -1,0 +1,18 @@
+//! Reads traces and other systems' files into the records of a run.
+//!
+//! The bytes come through `intake/` and `stream.rs`. `records/` finds the records, and `messages/` converts them by the program's types,
+//! with the plans of `pasc-traces`. `parser/` drives these stages.
+
+pub mod intake;
+mod messages;
+mod parser;
+mod reader;
+mod records;
+mod stream;
+mod tally;
+
+pub use messages::find_message;
+pub use parser::{Files, FinishedFile, Form, Parser, Remarks, Step};
+pub use reader::Reader;
+pub use records::{Found, Layout, Records, Wanted};
+pub use stream::{Stream, unpack};

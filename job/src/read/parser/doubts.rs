@@ -1,0 +1,94 @@
+//! Collects the doubts about a parser's files.
+
+use super::{FinishedFile, Parser, PresentFile, Source};
+use pasc_traces::doubt::{Cause, Doubt};
+
+/// Bounds the memory of a caller that takes no doubts. All other causes arise only a few times in a file.
+const MAX_WAITING_NO_HANDLER: usize = 10;
+
+impl Parser<'_> {
+    /// The oldest doubt that has not been taken. Opening can raise some, and so can any step, whatever it returns.
+    #[inline]
+    pub fn take_doubt(&mut self) -> Option<Doubt> {
+        self.doubts.pop_front()
+    }
+
+    /// Whether the last row so far looks like a line of totals.
+    pub fn ends_with_totals(&self) -> bool {
+        matches!(&self.source, Some(Source::Foreign(records)) if records.ends_with_totals())
+    }
+
+    pub(super) fn doubt_unknown_type(&mut self) {
+        if self.doubts.len() < MAX_WAITING_NO_HANDLER {
+            let text = format!(
+                "{}:{}: the program has no public message for the type {}; declare one with a handler, which may be empty",
+                self.name, self.number, self.messages.last_unknown
+            );
+            self.doubts.push_back(Doubt::new(Cause::NoHandler, text));
+        }
+    }
+
+    pub(super) fn end_file(&mut self) {
+        if self.source.is_none() || self.present.has_ended {
+            return;
+        }
+        self.present.has_ended = true;
+        let name = &self.name;
+        let bytes = self.present.tally.lock().bytes;
+        if bytes == 0 && !self.present.may_be_empty {
+            let text = format!(
+                "{name}: the file is empty; check the program that wrote it, or leave it out"
+            );
+            self.doubts.push_back(Doubt::new(Cause::EmptyFile, text));
+        }
+        if let Some(Source::Foreign(records)) = &self.source {
+            if records.has_checks() {
+                self.doubts
+                    .extend(self.present.wrong_checksum(name, u64::MAX));
+            }
+            let ends_inside_line = self.present.tally.lock().ends_inside_line;
+            let starts_with_sum = self.rules[0].starts_with_sum();
+            self.doubts
+                .extend(records.doubts_at_end(ends_inside_line, starts_with_sum));
+            if let Some(cell) = records.decimal_comma() {
+                let doubts = self.rules.iter().map(|it| it.unclear_points(name, cell));
+                self.doubts.extend(doubts.flatten());
+            }
+            if self.number == 0 && bytes > 0 {
+                self.notes.push(format!("note: {name} has no records"));
+            }
+        }
+        let envelope = Vec::from_iter(self.files.options.envelope());
+        for (whose, rules) in self.processes.iter().zip(&self.rules) {
+            self.doubts
+                .extend(rules.doubts_at_end(&whose.program.types, name, &envelope));
+            self.doubts
+                .extend(rules.moved_dates(&self.messages.clock, name));
+        }
+        if let Some(digest) = self.present.tally.lock().digest() {
+            let records = self.records - self.present.records_before;
+            let file = FinishedFile {
+                digest,
+                bytes,
+                records,
+            };
+            self.doubts.extend(self.finished.push(file, name));
+        }
+    }
+}
+
+impl PresentFile {
+    /// The doubt about a file with checks, when reading first reaches the line that is wrong.
+    pub(super) fn wrong_checksum(&mut self, name: &str, line: u64) -> Option<Doubt> {
+        if self.has_wrong_checksum {
+            return None;
+        }
+        let tally = self.tally.lock();
+        let problem = tally.checks.problem_up_to(line)?;
+        self.has_wrong_checksum = true;
+        let text = format!(
+            "{name}: the file fails its checksums: {problem}; to edit such a file on purpose, start from the original, and remove its checks with `pasc verify --print`"
+        );
+        Some(Doubt::new(Cause::WrongChecksum, text))
+    }
+}

@@ -1,0 +1,90 @@
+//! The steps of a parser in another system's file.
+
+use super::{Parser, Source, Step};
+use crate::read::Records;
+use crate::read::records::Malformed;
+use crate::read::stream::Stream;
+use pasc_traces::record::Record;
+use pasc_traces::unusable::{Problem, Unusable, shown};
+use std::path::Path;
+
+impl Parser<'_> {
+    pub(super) fn open_foreign(
+        &mut self,
+        path: &Path,
+        name: &str,
+        stream: Stream,
+    ) -> Result<Records, Unusable> {
+        let rules = &mut self.rules[0];
+        let wanted = self.messages.wanted(rules);
+        let records = Records::open(name, stream, &self.files.options, Some(&wanted))?;
+        let header = records.table().map_or(&[][..], |(_, names)| names);
+        let started = self.messages.start_file(rules, header);
+        started.map_err(|why| Unusable::file(format_args!("{name}:{}", records.line()), why))?;
+        let relative = path.strip_prefix(&self.files.folder).unwrap_or(path);
+        let relative = relative.strip_prefix(".").unwrap_or(relative);
+        rules.provenance.get_mut().file = shown(relative, "stdin");
+        self.doubts.extend(records.doubt_at_start());
+        Ok(records)
+    }
+
+    #[inline(never)]
+    pub(super) fn step_foreign(&mut self, input: &mut Record) -> Result<Step<()>, Problem> {
+        let Some(Source::Foreign(records)) = &mut self.source else {
+            return Ok(Step::End);
+        };
+        let rules = &self.rules[0];
+        rules.summed_terms.take();
+        self.is_malformed = false;
+        let read = records.scan(|found| {
+            self.number = found.line;
+            self.messages.input(rules, found, input).map_err(|reason| {
+                Box::new(Malformed {
+                    line: found.line,
+                    text: found.text.to_vec(),
+                    reason,
+                })
+            })
+        });
+        if records.has_checks() {
+            // A damaged line can break the file before it counts as a record.
+            let line = if matches!(read, Err(Problem::Broken(_))) {
+                u64::MAX
+            } else {
+                records.line()
+            };
+            self.doubts
+                .extend(self.present.wrong_checksum(&self.name, line));
+        }
+        match read {
+            Ok(Some(Ok(true))) => {
+                records.accept(rules.summed_terms.get());
+                Ok(Step::Record(0, ()))
+            }
+            Ok(Some(Ok(false))) => {
+                self.doubt_unknown_type();
+                Ok(Step::Skipped)
+            }
+            Ok(Some(Err(record))) => {
+                let problem = Problem::Malformed(format!("{}: {}", self.place(), record.reason));
+                self.pass_on(*record, input).ok_or(problem)
+            }
+            Ok(None) if records.is_in_footer() => Ok(Step::Skipped),
+            Ok(None) => Ok(Step::End),
+            Err(problem) => records
+                .take_malformed()
+                .and_then(|record| self.pass_on(record, input))
+                .ok_or(problem),
+        }
+    }
+
+    /// `None` unless an option names a message for malformed records.
+    #[cold]
+    fn pass_on(&mut self, record: Malformed, input: &mut Record) -> Option<Step<()>> {
+        let line = record.line;
+        *input = self.messages.malformed_input(&self.rules[0], record)?;
+        self.number = line;
+        self.is_malformed = true;
+        Some(Step::Record(0, ()))
+    }
+}

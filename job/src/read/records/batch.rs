@@ -1,0 +1,49 @@
+//! Decodes many lines at once, which costs far less than one short line after another.
+
+use super::charset::Charset;
+use pasc_traces::records::block::{BLOCK_BYTES, Block};
+
+const MAX_BATCH_BYTES: usize = 1 << 13;
+
+/// A copy of the first lines of a window. Whoever takes a line also skips it there.
+#[derive(Default)]
+pub(super) struct Batch {
+    /// Each line ends with `\n`.
+    text: String,
+    taken: usize,
+}
+
+impl Batch {
+    /// The next line, without its `\n`. `None` if it is long, unfinished or not UTF-8; the caller then decodes it alone.
+    #[inline]
+    pub(super) fn take_line(&mut self, window: &[u8], charset: &mut Charset) -> Option<&str> {
+        if self.taken == self.text.len() {
+            self.fill(window, charset)?;
+        }
+        let start = self.taken;
+        let mut end = start;
+        loop {
+            let breaks = Block::of(&self.text.as_bytes()[end..]).equal_to(b'\n');
+            if breaks != 0 {
+                end += breaks.trailing_zeros() as usize;
+                self.taken = end + 1;
+                return Some(&self.text[start..end]);
+            }
+            end += BLOCK_BYTES;
+        }
+    }
+
+    fn fill(&mut self, window: &[u8], charset: &mut Charset) -> Option<()> {
+        if *charset == Charset::Windows {
+            return None;
+        }
+        let end = memchr::memrchr(b'\n', &window[..window.len().min(MAX_BATCH_BYTES)])?;
+        let text = simdutf8::basic::from_utf8(&window[..=end]).ok()?;
+        if *charset == Charset::Unknown && !text.is_ascii() {
+            *charset = Charset::Unicode;
+        }
+        text.clone_into(&mut self.text);
+        self.taken = 0;
+        Some(())
+    }
+}

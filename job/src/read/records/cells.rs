@@ -1,0 +1,351 @@
+//! Splits the lines of a table into cells.
+//!
+//! Most lines have no quote, and no space next to a delimiter. Such a line is split in blocks, and any other cell by cell.
+
+use super::{MAX_RECORD_BYTES, TableOptions};
+use memchr::{memchr, memchr2};
+use pasc_traces::records::block::{BLOCK_BYTES, Block};
+use pasc_traces::records::fields::Row;
+use pasc_traces::records::members::MAX_MEMBERS;
+use std::ops::Range;
+
+/// Stands for the delimiter of a table with one column. UTF-8 never contains it.
+const NO_DELIMITER: u8 = 0xff;
+/// Fills the last block of a line.
+const PADDING: &str = "\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n";
+
+/// One row at a time.
+pub(super) struct Cells {
+    delimiter: u8,
+    has_quotes: bool,
+    has_backslashes: bool,
+    keeps_spaces: bool,
+    /// The lines of the row, followed by the content of the cells that have escapes.
+    text: String,
+    /// Where the lines end.
+    row_bytes: usize,
+    cells: Vec<Range<usize>>,
+    /// The indexes of the cells that have escapes.
+    escaped: Vec<usize>,
+    /// A quoted cell that continues on the next line.
+    open_cell: Option<Quoted>,
+    /// The first cell of the row that goes on after its closing quote, as in `"Best" coffee`. Such a cell keeps its quotes.
+    pub(super) misquoted: Option<usize>,
+    /// The cells that lost spaces, in all rows.
+    pub(super) trimmed: u64,
+}
+
+#[derive(Clone, Copy)]
+struct Quoted {
+    /// The offset of the opening quote.
+    start: usize,
+    has_escapes: bool,
+}
+
+/// Why a row cannot be split.
+#[derive(Clone, Copy)]
+pub(super) enum Flaw {
+    StrayQuote,
+    TooLong,
+    TooWide,
+}
+
+impl Cells {
+    pub(super) fn new(delimiter: Option<u8>, options: &TableOptions) -> Cells {
+        Cells {
+            delimiter: delimiter.unwrap_or(NO_DELIMITER),
+            has_quotes: !options.has_no_quotes,
+            has_backslashes: options.has_backslash_escapes,
+            keeps_spaces: options.keeps_spaces,
+            text: String::new(),
+            row_bytes: 0,
+            cells: Vec::new(),
+            escaped: Vec::new(),
+            open_cell: None,
+            misquoted: None,
+            trimmed: 0,
+        }
+    }
+
+    /// Takes a line without its `\n`. The row is complete unless [`Cells::continues`].
+    pub(super) fn push_line(&mut self, mut line: &str) -> Result<(), Flaw> {
+        if !self.continues() {
+            self.text.clear();
+            self.cells.clear();
+            self.escaped.clear();
+            self.misquoted = None;
+            while let Some(rest) = line.strip_prefix("\u{feff}") {
+                line = rest;
+            }
+        } else if self.text.len() + line.len() > MAX_RECORD_BYTES {
+            return Err(Flaw::TooLong);
+        } else {
+            self.text.push('\n');
+        }
+        let start = self.text.len();
+        self.text.reserve(line.len() + PADDING.len());
+        self.text.push_str(line);
+        self.row_bytes = self.text.len();
+        if start == 0 && self.split_plain() {
+            return Ok(());
+        }
+        self.split_carefully(start)?;
+        if !self.continues() {
+            self.resolve_escapes();
+        }
+        Ok(())
+    }
+
+    /// Returns false, and leaves no cells, if the line is not plain.
+    fn split_plain(&mut self) -> bool {
+        self.text.push_str(PADDING);
+        let (blocks, _) = self.text.as_bytes().as_chunks::<BLOCK_BYTES>();
+        // Local variables stay in registers.
+        let (mut cells, delimiter) = (std::mem::take(&mut self.cells), self.delimiter);
+        let mut start = 0;
+        // Each mask continues the one before it by a bit. The start of the line counts as a delimiter.
+        let mut after_edge = 1;
+        let mut after_space = 0;
+        for (index, block) in blocks.iter().enumerate() {
+            let block = Block::of(block);
+            let mut delimiters = block.equal_to(delimiter);
+            let edges = delimiters | block.equal_to(b'\n');
+            let spaces = block.equal_to(b' ');
+            after_edge |= edges << 1;
+            after_space |= spaces << 1;
+            let unusual = block.equal_to(b'"') | spaces & after_edge | edges & after_space;
+            if unusual != 0 || cells.len() + BLOCK_BYTES >= MAX_MEMBERS {
+                cells.clear();
+                self.cells = cells;
+                self.text.truncate(self.row_bytes);
+                return false;
+            }
+            after_edge >>= BLOCK_BYTES;
+            after_space >>= BLOCK_BYTES;
+            while delimiters != 0 {
+                let end = index * BLOCK_BYTES + delimiters.trailing_zeros() as usize;
+                cells.push(start..end);
+                start = end + 1;
+                delimiters &= delimiters - 1;
+            }
+        }
+        cells.push(start..self.row_bytes);
+        self.cells = cells;
+        true
+    }
+
+    fn split_carefully(&mut self, mut at: usize) -> Result<(), Flaw> {
+        while at <= self.text.len() {
+            if self.cells.len() == MAX_MEMBERS {
+                return Err(Flaw::TooWide);
+            }
+            if !self.continues() {
+                let start = self.skip_blanks(at);
+                if !self.has_quotes || self.text.as_bytes().get(start) != Some(&b'"') {
+                    at = self.push_bare(at) + 1;
+                    continue;
+                }
+                self.open_cell = Some(Quoted {
+                    start,
+                    has_escapes: false,
+                });
+                at = start + 1;
+            }
+            let Some((cell, quote)) = self.close_quote(at) else {
+                break;
+            };
+            at = self.push_quoted(cell, quote)? + 1;
+        }
+        Ok(())
+    }
+
+    fn skip_blanks(&self, at: usize) -> usize {
+        let is_blank = |byte: &&u8| matches!(**byte, b' ' | b'\t') && **byte != self.delimiter;
+        let blanks = self.text.as_bytes()[at..].iter().take_while(is_blank);
+        at + blanks.count()
+    }
+
+    fn next_delimiter(&self, at: usize) -> usize {
+        match &self.text.as_bytes()[at..] {
+            [first, ..] if *first == self.delimiter => at,
+            rest => at + memchr(self.delimiter, rest).unwrap_or(rest.len()),
+        }
+    }
+
+    /// Returns the end of the cell.
+    fn push_bare(&mut self, start: usize) -> usize {
+        let end = self.next_delimiter(start);
+        let mut cell = start..end;
+        if !self.keeps_spaces && matches!(self.text.as_bytes()[start..end], [b' ', ..] | [.., b' '])
+        {
+            self.trimmed += 1;
+            let written = self.text[start..end].trim_end_matches(' ');
+            cell.end = start + written.len();
+            cell.start = cell.end - written.trim_start_matches(' ').len();
+        }
+        self.cells.push(cell);
+        end
+    }
+
+    /// Takes the open cell, if it ends in this line. Also gives the offset of its closing quote.
+    fn close_quote(&mut self, mut at: usize) -> Option<(Quoted, usize)> {
+        let bytes = self.text.as_bytes();
+        let escape = if self.has_backslashes { b'\\' } else { b'"' };
+        loop {
+            at += memchr2(b'"', escape, &bytes[at..])?;
+            match bytes[at..] {
+                [_, b'"', ..] | [b'\\', b'\\', ..] => {
+                    self.open_cell.as_mut()?.has_escapes = true;
+                    at += 2;
+                }
+                [b'"', ..] => return Some((self.open_cell.take()?, at)),
+                _ => at += 1,
+            }
+        }
+    }
+
+    /// Returns the end of the cell.
+    fn push_quoted(&mut self, cell: Quoted, quote: usize) -> Result<usize, Flaw> {
+        let after = self.skip_blanks(quote + 1);
+        let end = self.next_delimiter(after);
+        if end > after {
+            if self.text[cell.start..end].contains('\n') {
+                return Err(Flaw::StrayQuote);
+            }
+            self.misquoted.get_or_insert(self.cells.len());
+            self.cells.push(cell.start..end);
+            return Ok(end);
+        }
+        if cell.has_escapes {
+            self.escaped.push(self.cells.len());
+        }
+        self.cells.push(cell.start + 1..quote);
+        Ok(end)
+    }
+
+    fn resolve_escapes(&mut self) {
+        let escape = if self.has_backslashes { b'\\' } else { b'"' };
+        for index in &self.escaped {
+            let Range { mut start, end } = self.cells[*index];
+            let content = self.text.len();
+            while let Some(found) = memchr2(b'"', escape, &self.text.as_bytes()[start..end]) {
+                let at = start + found;
+                let is_escape = matches!(self.text.as_bytes()[at..end], [_, b'"' | b'\\', ..]);
+                self.text.extend_from_within(start..at);
+                start = at + usize::from(is_escape);
+                self.text.extend_from_within(start..=start);
+                start += 1;
+            }
+            self.text.extend_from_within(start..end);
+            self.cells[*index] = content..self.text.len();
+        }
+    }
+
+    pub(super) fn explain(&self, flaw: Flaw) -> String {
+        let advice = self.advice_on_quotes();
+        match flaw {
+            Flaw::StrayQuote => {
+                format!("a quote opens a cell here, but no quote closes that cell; {advice}")
+            }
+            Flaw::TooLong => format!(
+                "too large; a record has at most {} MiB, and a quote in this one is still open; {advice}",
+                MAX_RECORD_BYTES >> 20
+            ),
+            Flaw::TooWide => format!("too large; a row has at most {MAX_MEMBERS} cells"),
+        }
+    }
+
+    pub(super) fn advice_on_quotes(&self) -> &'static str {
+        if !self.has_backslashes && self.row().contains("\\\"") {
+            "if `\\\"` stands for a quote in this file, add `--backslash-escapes`"
+        } else {
+            "if quotes are ordinary characters in this file, add `--no-quotes`"
+        }
+    }
+
+    pub(super) fn continues(&self) -> bool {
+        self.open_cell.is_some()
+    }
+
+    pub(super) fn iter(&self) -> impl ExactSizeIterator<Item = &str> + DoubleEndedIterator + Clone {
+        self.cells.iter().map(|cell| &self.text[cell.clone()])
+    }
+
+    /// The cells under the names of their columns.
+    #[inline]
+    pub(super) fn under<'t>(&'t self, names: &'t [String]) -> Row<'t> {
+        Row {
+            names,
+            text: &self.text,
+            cells: &self.cells,
+            between_commas: self.delimiter == b',',
+        }
+    }
+
+    /// A cell that a short row lacks is empty.
+    #[inline]
+    pub(super) fn get(&self, index: usize) -> &str {
+        self.cells
+            .get(index)
+            .map_or("", |cell| &self.text[cell.clone()])
+    }
+
+    /// Whether a cell has this text, in any case.
+    #[inline]
+    pub(super) fn contains(&self, text: &str) -> bool {
+        self.cells.iter().any(|cell| {
+            cell.end - cell.start == text.len()
+                && self.text.as_bytes()[cell.clone()].eq_ignore_ascii_case(text.as_bytes())
+        })
+    }
+
+    /// The row as it is written.
+    pub(super) fn row(&self) -> &str {
+        &self.text[..self.row_bytes]
+    }
+
+    /// A row such as `""` or `"",,` is not blank: that is how a record with only empty fields is written.
+    #[inline]
+    pub(super) fn is_blank(&self) -> bool {
+        let first = self.cells.first().filter(|cell| cell.start < cell.end);
+        let has_value =
+            first.is_some_and(|cell| self.text.as_bytes()[cell.start].is_ascii_graphic());
+        !has_value && self.has_only_space()
+    }
+
+    fn has_only_space(&self) -> bool {
+        let is_record = || {
+            self.row()
+                .strip_prefix('"')
+                .is_some_and(|rest| rest.matches('"').count() == 1)
+        };
+        self.iter().all(|cell| cell.trim().is_empty()) && !is_record()
+    }
+
+    /// A bit for each of the first 64 columns, which is set if the row has no value there.
+    #[inline]
+    pub(super) fn empty_columns(&self) -> u64 {
+        let mut bits = u64::MAX;
+        for cell in self.cells.iter().rev() {
+            bits = bits << 1 | u64::from(cell.start == cell.end);
+        }
+        bits
+    }
+
+    /// The last cell, if all others are empty.
+    #[inline]
+    pub(super) fn lone_last(&self) -> Option<&str> {
+        let (last, others) = self.cells.split_last()?;
+        others
+            .iter()
+            .all(Range::is_empty)
+            .then(|| &self.text[last.clone()])
+    }
+
+    /// The number of cells up to the last one that is not empty.
+    #[inline]
+    pub(super) fn used(&self) -> usize {
+        let last = self.cells.iter().rposition(|cell| !cell.is_empty());
+        last.map_or(0, |last| last + 1)
+    }
+}

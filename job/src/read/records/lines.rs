@@ -1,0 +1,143 @@
+//! The records of plain text: one for each line.
+
+use super::Malformed;
+use super::charset::Charset;
+use super::{Scanned, access_log};
+use pasc_traces::bytes::window::Window;
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::options::{Options, Text};
+use pasc_traces::records::fields::Fields;
+use pasc_traces::spelling::cited;
+use pasc_traces::text::Encoding;
+use pasc_traces::unusable::{Problem, Unusable};
+use std::io::BufRead;
+
+pub(super) struct Lines {
+    name: String,
+    window: Window,
+    charset: Charset,
+    kind: Text,
+    /// The same for every record, like the header of a table.
+    pub(super) names: Vec<String>,
+    /// The last line, and its number.
+    text: String,
+    pub(super) line: u64,
+    pub(super) malformed: Option<Malformed>,
+}
+
+impl Lines {
+    pub(super) fn new(name: &str, window: Window, kind: Text, options: &Options) -> Lines {
+        let names = match kind {
+            Text::Lines => &["text"][..],
+            Text::AccessLog => &access_log::NAMES,
+        };
+        Lines {
+            name: name.to_owned(),
+            window,
+            charset: if options.encoding.is_some() {
+                Charset::Unicode
+            } else {
+                Charset::Unknown
+            },
+            kind,
+            names: names.iter().map(|name| (*name).to_owned()).collect(),
+            text: String::new(),
+            line: 0,
+            malformed: None,
+        }
+    }
+
+    pub(super) fn read<T>(
+        &mut self,
+        input: &mut impl BufRead,
+        take: impl FnOnce(&Scanned) -> T,
+    ) -> Result<Option<T>, Problem> {
+        if !self.next_line(input).map_err(Problem::Broken)? {
+            return Ok(None);
+        }
+        let cells: &[&str] = match self.kind {
+            Text::Lines => &[&self.text],
+            Text::AccessLog => match access_log::split(&self.text) {
+                Ok(cells) => &{ cells },
+                Err(expected) => return Err(self.refuse(expected)),
+            },
+        };
+        Ok(Some(take(&Scanned {
+            fields: Fields::Line {
+                names: &self.names,
+                cells,
+            },
+            text: self.text.as_bytes(),
+            line: self.line,
+        })))
+    }
+
+    #[cold]
+    fn refuse(&mut self, expected: &str) -> Problem {
+        let reason = format!("this is not a line of an access log: expected {expected}");
+        let text = format!(
+            "{}:{}: {reason} in {}; `--layout lines` passes on whole lines",
+            self.name,
+            self.line,
+            cited(&self.text)
+        );
+        self.malformed = Some(Malformed {
+            line: self.line,
+            text: self.text.clone().into(),
+            reason,
+        });
+        Problem::Malformed(text)
+    }
+
+    /// Returns false at the end. An empty line is a record, except in a log.
+    fn next_line(&mut self, input: &mut impl BufRead) -> Result<bool, Unusable> {
+        let mut skipped_bytes = 0;
+        loop {
+            let line = self.window.line();
+            let place = std::fmt::from_fn(|f| write!(f, "{}:{line}", self.name));
+            let unreadable = |error| Unusable::read(&place, &error);
+            self.window.check_gap(skipped_bytes).map_err(unreadable)?;
+            let length = self.window.line_length(input).map_err(unreadable)?;
+            if self.window.bytes().is_empty() {
+                return Ok(false);
+            }
+            if self.window.encoding() != Encoding::Utf8 {
+                self.charset = Charset::Unicode;
+            }
+            let text = self
+                .charset
+                .decode_at(&self.window.bytes()[..length], &place)?;
+            self.text.clear();
+            self.text += text.trim_start_matches('\u{feff}');
+            self.window.skip_line(length);
+            if self.kind == Text::Lines || !self.text.trim().is_empty() {
+                self.line = line;
+                return Ok(true);
+            }
+            skipped_bytes += length + 1;
+        }
+    }
+
+    /// A request that is cut off inside its size, or right after it, still reads as a line of a `common` log.
+    pub(super) fn doubt_at_end(&self, ends_inside_line: bool) -> Option<Doubt> {
+        if self.kind != Text::AccessLog || !ends_inside_line || self.text.ends_with('"') {
+            return None;
+        }
+        let text = format!(
+            "{}:{}: the log seems to be cut off, because its last line has no end; copy it again",
+            self.name, self.line
+        );
+        Some(Doubt::new(Cause::CutOff, text))
+    }
+
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut notes = Vec::new();
+        if self.charset == Charset::Windows {
+            notes.push(format!(
+                "note: {}: read as Windows-1252 (`--encoding` names another encoding)",
+                self.name
+            ));
+        }
+        notes
+    }
+}

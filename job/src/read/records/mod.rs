@@ -1,0 +1,290 @@
+//! The second stage of reading: finds the records of a table or of JSON, and their members, whose values are still text.
+//!
+//! A reader depends only on its input and its own state, so two instances can run side by side. None waits for a byte after the record
+//! that it returns.
+
+mod access_log;
+mod batch;
+mod cells;
+mod charset;
+mod events;
+mod footer;
+mod header;
+mod lines;
+mod quotes;
+pub(crate) mod table;
+mod totals;
+mod width;
+
+pub use header::{Layout, Wanted};
+
+use crate::read::stream::Stream;
+use events::Events;
+use lines::Lines;
+use pasc_traces::bytes::window::Window;
+use pasc_traces::checksums;
+use pasc_traces::doubt::Doubt;
+use pasc_traces::options::{Options, TableOptions};
+use pasc_traces::records::SummedTerms;
+use pasc_traces::records::fields::Fields;
+use pasc_traces::records::members::{Member, Members};
+use pasc_traces::spelling::names;
+use pasc_traces::text::BYTE_ORDER_MARK;
+use pasc_traces::unusable::{Problem, Unusable};
+use std::io::{self, BufRead};
+use table::Table;
+
+/// A record that cannot be read.
+pub(crate) struct Malformed {
+    /// The line on which it starts.
+    pub(crate) line: u64,
+    pub(crate) text: Vec<u8>,
+    /// The problem, without its place.
+    pub(crate) reason: String,
+}
+
+/// The most bytes of one record, and of the empty lines between two.
+const MAX_RECORD_BYTES: usize = 32 << 20;
+
+/// One record of a file.
+pub struct Found<'r, 't> {
+    /// Its fields, in the order of the file.
+    pub members: &'r [Member<'t>],
+    /// The whole record, as it is written, but without a check.
+    pub text: &'t [u8],
+    /// The line on which it starts.
+    pub line: u64,
+}
+
+/// Like [`Found`], for a plan, which looks only at the members that it needs.
+pub(crate) struct Scanned<'r, 't> {
+    pub(crate) fields: Fields<'r, 't>,
+    pub(crate) text: &'t [u8],
+    pub(crate) line: u64,
+}
+
+/// Whether a file has the checks of `--checksums`, which are no part of its records.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Checks {
+    Unseen,
+    Seen,
+    /// They are not in the last column or key, so the file has been edited.
+    Moved,
+    /// The program declares a field of that name, so they are ordinary data.
+    Declared,
+}
+
+/// Finds the records of one file, which is a table, JSON or plain text.
+pub struct Records {
+    pub(crate) stream: Stream,
+    format: Format,
+}
+
+enum Format {
+    Table(Box<Table>),
+    Events(Box<Events>),
+    Lines(Box<Lines>),
+}
+
+impl Records {
+    /// `wanted` helps to find the header of a table. Without it, only the shape of the rows counts.
+    pub fn open(
+        name: &str,
+        mut stream: Stream,
+        options: &Options,
+        wanted: Option<&[Wanted]>,
+    ) -> Result<Records, Unusable> {
+        if stream.first == pasc_traces::frames::FAMILY {
+            return Err(Unusable::file(
+                name,
+                "this is a binary trace, which names its own messages; run it without `--as`",
+            ));
+        }
+        let unreadable = |error| Unusable::read(name, &error);
+        let mut window = Window::for_records(MAX_RECORD_BYTES);
+        let input = &mut stream.input;
+        for _ in 0..options.table.skipped_lines.unwrap_or(0) {
+            if window.at(input, 0).map_err(unreadable)?.is_none() {
+                return Err(Unusable::file(
+                    name,
+                    "it has fewer lines than `--skip-lines` skips",
+                ));
+            }
+            let length = window.line_length(input).map_err(unreadable)?;
+            window.skip_line(length);
+        }
+        let is_check = |wanted: &Wanted| names::alike(&wanted.name, checksums::NAME);
+        let checks = if wanted.unwrap_or_default().iter().any(is_check) {
+            Checks::Declared
+        } else {
+            Checks::Unseen
+        };
+        let format = if let Some(kind) = options.text {
+            Format::Lines(Lines::new(name, window, kind, options).into())
+        } else if options.table.delimiter.is_none()
+            && is_json(name, &mut window, input).map_err(unreadable)?
+        {
+            Format::Events(Events::new(name, window, options.records.as_deref(), checks).into())
+        } else {
+            Format::Table(Table::open(name, window, input, options, wanted, checks)?.into())
+        };
+        Ok(Records { stream, format })
+    }
+
+    /// Gives the next record to `take`; `None` at the end.
+    pub fn read<T>(&mut self, mut take: impl FnMut(Found) -> T) -> Result<Option<T>, Problem> {
+        self.scan(|scanned| {
+            take(Found {
+                members: &scanned.fields.members(),
+                text: scanned.text,
+                line: scanned.line,
+            })
+        })
+    }
+
+    /// Like [`Records::read`], without a list of the members.
+    #[inline]
+    pub(crate) fn scan<T>(
+        &mut self,
+        take: impl FnMut(&Scanned) -> T,
+    ) -> Result<Option<T>, Problem> {
+        match &mut self.format {
+            Format::Table(table) => table.read(&mut self.stream.input, take),
+            Format::Events(events) => events.read(&mut self.stream.input, take),
+            Format::Lines(lines) => lines.read(&mut self.stream.input, take),
+        }
+    }
+
+    /// The record that the last read has refused. `None` if the problem is between records, as in an array that is cut off.
+    pub(crate) fn take_malformed(&mut self) -> Option<Malformed> {
+        match &mut self.format {
+            Format::Table(table) => table.malformed.take(),
+            Format::Events(events) => events.malformed.take(),
+            Format::Lines(lines) => lines.malformed.take(),
+        }
+    }
+
+    #[inline]
+    pub(crate) fn has_checks(&self) -> bool {
+        match &self.format {
+            Format::Table(table) => matches!(table.checks, Checks::Seen | Checks::Moved),
+            Format::Events(events) => matches!(events.checks, Checks::Seen | Checks::Moved),
+            Format::Lines(_) => false,
+        }
+    }
+
+    /// Notes that the last record has become an input.
+    #[inline]
+    pub(crate) fn accept(&mut self, summed_terms: SummedTerms) {
+        if let Format::Table(table) = &mut self.format {
+            table.accept(summed_terms);
+        }
+    }
+
+    pub(crate) fn doubt_at_start(&self) -> Option<Doubt> {
+        match &self.format {
+            Format::Table(table) => table.doubt_at_start(),
+            Format::Events(_) | Format::Lines(_) => None,
+        }
+    }
+
+    /// `starts_with_sum` says that a number of the first record is the sum of those below it.
+    pub(crate) fn doubts_at_end(
+        &self,
+        ends_inside_line: bool,
+        starts_with_sum: bool,
+    ) -> Vec<Doubt> {
+        match &self.format {
+            Format::Table(table) => table.doubts_at_end(ends_inside_line, starts_with_sum),
+            Format::Lines(lines) => Vec::from_iter(lines.doubt_at_end(ends_inside_line)),
+            Format::Events(_) => Vec::new(),
+        }
+    }
+
+    /// A cell with a decimal comma, if this is a table with commas between its columns.
+    pub(crate) fn decimal_comma(&self) -> Option<&str> {
+        match &self.format {
+            Format::Table(table) => table.decimal_comma.as_deref(),
+            Format::Events(_) | Format::Lines(_) => None,
+        }
+    }
+
+    pub(crate) fn ends_with_totals(&self) -> bool {
+        matches!(&self.format, Format::Table(table) if table.totals.is_last_row_suspect())
+    }
+
+    /// Whether the last read has found no record because it skipped a line of the footer. More lines may follow.
+    pub(crate) fn is_in_footer(&self) -> bool {
+        matches!(&self.format, Format::Table(table) if table.is_in_footer)
+    }
+
+    /// The line on which the last record starts.
+    pub fn line(&self) -> u64 {
+        match &self.format {
+            Format::Table(table) => table.line,
+            Format::Events(events) => events.objects.line(),
+            Format::Lines(lines) => lines.line,
+        }
+    }
+
+    /// The layout of a table, and the names of its columns. Plain text counts as a table with fixed names.
+    pub fn table(&self) -> Option<(Layout, &[String])> {
+        match &self.format {
+            Format::Table(table) => Some((table.layout, table.own_names())),
+            Format::Lines(lines) => Some((Layout::default(), &lines.names)),
+            Format::Events(_) => None,
+        }
+    }
+
+    /// The header of a table, as it is written.
+    pub fn header(&self) -> Option<&str> {
+        match &self.format {
+            Format::Table(table) => Some(table.without_check(table.header.as_deref()?)),
+            Format::Events(_) | Format::Lines(_) => None,
+        }
+    }
+
+    /// The row of a table that the last read has refused.
+    pub fn refused_row(&self) -> Option<&str> {
+        let Format::Table(table) = &self.format else {
+            return None;
+        };
+        str::from_utf8(&table.malformed.as_ref()?.text).ok()
+    }
+
+    /// Lines for people about what was detected and skipped so far.
+    pub fn notes(&self) -> Vec<String> {
+        match &self.format {
+            Format::Table(table) => table.notes(),
+            Format::Lines(lines) => lines.notes(),
+            Format::Events(_) => Vec::new(),
+        }
+    }
+}
+
+/// The first bytes tell the format. The name counts too, so that a stray first line in a JSON file gets an error about JSON.
+fn is_json(name: &str, window: &mut Window, input: &mut impl BufRead) -> io::Result<bool> {
+    let name = name.to_lowercase();
+    if [".json", ".jsonl", ".ndjson"]
+        .iter()
+        .any(|ending| name.trim_end_matches(".gz").ends_with(ending))
+    {
+        return Ok(true);
+    }
+    let mut opening = None;
+    for at in 0.. {
+        match (opening, window.at(input, at)?) {
+            (_, Some(byte)) if byte.is_ascii_whitespace() || BYTE_ORDER_MARK.contains(&byte) => {}
+            (None, Some(byte @ (b'{' | b'['))) => opening = Some(byte),
+            (Some(b'{'), Some(b'"' | b'\'' | b'}'))
+            | (Some(b'['), Some(b'{' | b'[' | b'"' | b']'))
+            | (_, None) => break,
+            _ => return Ok(false),
+        }
+    }
+    Ok(true)
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}

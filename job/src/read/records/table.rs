@@ -1,0 +1,465 @@
+//! The records of a CSV or TSV file: its rows, under the names of its header.
+
+use super::Malformed;
+use super::batch::Batch;
+use super::cells::{Cells, Flaw};
+use super::charset::Charset;
+use super::footer::Footer;
+use super::header::{self, Layout, Wanted};
+use super::quotes::{Quotes, Separator};
+use super::totals::Totals;
+use super::width::Width;
+use super::{Checks, Options, Scanned, counted};
+use pasc_traces::bytes::window::Window;
+use pasc_traces::checksums::{self, is_closing};
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::records::SummedTerms;
+use pasc_traces::records::fields::Fields;
+use pasc_traces::spelling::cited;
+use pasc_traces::spelling::numbers::has_decimal_comma;
+use pasc_traces::text::Encoding;
+use pasc_traces::unusable::{Problem, Unusable};
+use std::borrow::Cow;
+use std::collections::HashSet;
+use std::io::BufRead;
+
+/// The start of the name of a column that has none.
+pub(crate) const NUMBERED: &str = "column_";
+/// Looking for a header in another order takes quadratic time.
+const MAX_COMPARED_NAMES: usize = 200;
+/// The lines that are searched for a decimal comma.
+const EARLY_LINES: u64 = 200;
+
+pub(super) struct Table {
+    name: String,
+    window: Window,
+    charset: Charset,
+    batch: Batch,
+    cells: Cells,
+    pub(super) layout: Layout,
+    names: Vec<String>,
+    /// The header as it is written. Joined files repeat it.
+    pub(super) header: Option<String>,
+    /// The index of the longest name. Few values are as long, so it quickly tells a row from a repeated header.
+    longest_name: Option<usize>,
+    /// No shorter row can hold all the names.
+    least_header_bytes: usize,
+    width: Width,
+    quotes: Quotes,
+    footer: Option<Footer>,
+    /// The line on which the last row starts.
+    pub(super) line: u64,
+    pub(super) totals: Totals,
+    /// If they are seen, they are in the last column.
+    pub(super) checks: Checks,
+    pub(super) malformed: Option<Malformed>,
+    empty_rows: u64,
+    repeated_headers: u64,
+    pub(super) is_in_footer: bool,
+    /// The rows with a line break inside quotes.
+    joined_rows: u64,
+    /// Whether neither the program nor an option confirms the header.
+    is_header_assumed: bool,
+    /// An early cell with a decimal comma, in a table with commas between its columns.
+    pub(super) decimal_comma: Option<String>,
+}
+
+impl Table {
+    pub(super) fn open(
+        name: &str,
+        mut window: Window,
+        input: &mut impl BufRead,
+        options: &Options,
+        wanted: Option<&[Wanted]>,
+        checks: Checks,
+    ) -> Result<Table, Unusable> {
+        let unreadable = |error| Unusable::read(name, &error);
+        let mut layout =
+            header::find(&mut window, input, &options.table, wanted).map_err(unreadable)?;
+        layout.delimiter = options.table.delimiter.or(layout.delimiter);
+        let is_unicode = options.encoding.is_some() || window.encoding() != Encoding::Utf8;
+        while window.line() <= layout.skipped_lines {
+            let length = window.line_length(input).map_err(unreadable)?;
+            window.skip_line(length);
+        }
+        let length = window.line_length(input).map_err(unreadable)?;
+        if window.bytes()[..length].contains(&0) && !options.table.has_no_header {
+            return Err(Unusable::file(
+                name,
+                "this is neither CSV nor JSON, because it contains zero bytes",
+            ));
+        }
+        let is_header_assumed = wanted.is_some()
+            && !layout.is_named
+            && options.table.skipped_lines.is_none()
+            && !options.table.has_no_header;
+        if is_header_assumed && layout.starts_with_data {
+            let skipped = layout.skipped_lines;
+            let text = format!(
+                "this row looks like data; if the table has no header, add `--no-header`, and if this is its header, add `--skip-lines {skipped}`"
+            );
+            return Err(Unusable::file(format_args!("{name}:{}", skipped + 1), text));
+        }
+        let mut table = Table {
+            name: name.to_owned(),
+            window,
+            charset: if is_unicode {
+                Charset::Unicode
+            } else {
+                Charset::Unknown
+            },
+            batch: Batch::default(),
+            cells: Cells::new(layout.delimiter, &options.table),
+            layout,
+            names: Vec::new(),
+            header: None,
+            longest_name: None,
+            least_header_bytes: 0,
+            width: Width::new(options.table.has_short_rows),
+            quotes: Quotes::default(),
+            footer: None,
+            line: 0,
+            totals: Totals::default(),
+            checks,
+            malformed: None,
+            empty_rows: 0,
+            repeated_headers: 0,
+            is_in_footer: false,
+            joined_rows: 0,
+            is_header_assumed,
+            decimal_comma: None,
+        };
+        if !options.table.has_no_header && table.next_row(input)? {
+            let names = table
+                .cells
+                .iter()
+                .enumerate()
+                .map(|(index, cell)| match cell.trim() {
+                    "" => numbered(index),
+                    name => name.to_owned(),
+                });
+            table.names = names.collect();
+            table.width.columns = table.names.len();
+            table.width.named = table.cells.used();
+            let names = table.names[..table.width.named].iter().enumerate();
+            table.longest_name = names
+                .filter(|(_, name)| !name.starts_with(NUMBERED))
+                .max_by_key(|(_, name)| name.len())
+                .map(|(index, _)| index);
+            let names = table
+                .names
+                .iter()
+                .filter(|name| !name.starts_with(NUMBERED));
+            let distinct =
+                HashSet::<String>::from_iter(names.map(|name| name.to_ascii_lowercase()));
+            table.least_header_bytes = distinct.iter().map(String::len).sum();
+            table.header = Some(table.cells.row().to_owned());
+            table.cells.trimmed = 0;
+            let is_check = |name: &String| name == checksums::NAME;
+            if checks == Checks::Unseen && table.names.iter().any(is_check) {
+                let is_last = table.names.last().is_some_and(is_check);
+                table.checks = if is_last { Checks::Seen } else { Checks::Moved };
+            }
+        }
+        table.footer = Footer::new(layout.delimiter, &options.table);
+        Ok(table)
+    }
+
+    #[inline]
+    pub(super) fn read<T>(
+        &mut self,
+        input: &mut impl BufRead,
+        take: impl FnOnce(&Scanned) -> T,
+    ) -> Result<Option<T>, Problem> {
+        if !self.next_row(input).map_err(Problem::Broken)? {
+            return Ok(None);
+        }
+        if self.names.is_empty() {
+            self.names = (0..self.cells.iter().len()).map(numbered).collect();
+            self.width.columns = self.names.len();
+        }
+        if let Err(expected) = self.width.check(&self.cells, self.line) {
+            return Err(self.wrong_width(expected));
+        }
+        self.check_quotes();
+        if self.line <= self.layout.skipped_lines + EARLY_LINES {
+            self.look_for_decimal_comma();
+        }
+        if let Some(footer) = &mut self.footer {
+            footer.note_row(&self.cells);
+        }
+        Ok(Some(take(&Scanned {
+            fields: Fields::Row(self.cells.under(self.own_names())),
+            text: self.without_check(self.cells.row()).as_bytes(),
+            line: self.line,
+        })))
+    }
+
+    /// The names of the columns, without that of the checks.
+    #[inline]
+    pub(super) fn own_names(&self) -> &[String] {
+        match (self.checks, &self.names[..]) {
+            (Checks::Seen, [names @ .., _]) | (_, names) => names,
+        }
+    }
+
+    #[inline]
+    pub(super) fn without_check<'r>(&self, row: &'r str) -> &'r str {
+        match (self.checks, self.layout.delimiter) {
+            (Checks::Seen, Some(delimiter)) => row
+                .rsplit_once(char::from(delimiter))
+                .map_or(row, |(cells, _)| cells),
+            _ => row,
+        }
+    }
+
+    #[inline]
+    pub(super) fn accept(&mut self, summed_terms: SummedTerms) {
+        self.totals.push(&self.cells, self.line, summed_terms);
+    }
+
+    pub(super) fn doubt_at_start(&self) -> Option<Doubt> {
+        let line = self.layout.skipped_table?;
+        let skipped = self.layout.skipped_lines;
+        let text = format!(
+            "{}:{line}: rows of a table start here, but were skipped as a title, because the header is in line {}; give each table its own file, or skip them with `--skip-lines {skipped}`",
+            self.name,
+            skipped + 1
+        );
+        Some(Doubt::new(Cause::SkippedTable, text))
+    }
+
+    pub(super) fn doubts_at_end(
+        &self,
+        ends_inside_line: bool,
+        starts_with_sum: bool,
+    ) -> Vec<Doubt> {
+        let footer = self
+            .footer
+            .as_ref()
+            .and_then(|footer| footer.doubt(&self.name, ends_inside_line));
+        self.totals
+            .doubt_at_end(&self.name, starts_with_sum)
+            .into_iter()
+            .chain(footer)
+            .chain(self.quotes.doubts())
+            .chain(self.width.doubt(&self.name))
+            .collect()
+    }
+
+    #[cold]
+    fn look_for_decimal_comma(&mut self) {
+        if self.layout.delimiter == Some(b',') && self.decimal_comma.is_none() {
+            let found = self.cells.iter().find(|cell| has_decimal_comma(cell));
+            self.decimal_comma = found.map(str::to_owned);
+        }
+    }
+
+    #[cold]
+    fn wrong_width(&mut self, expected: usize) -> Problem {
+        let found = self.cells.iter().len();
+        let mut advice = String::from(if found > expected {
+            "a cell that contains the delimiter needs quotes"
+        } else {
+            "if the table ends here, add `--footer TEXT` with the start of this line; if the missing cells are empty, add `--short-rows`"
+        });
+        if self.cells.misquoted.is_some() {
+            advice = self.cells.advice_on_quotes().to_owned();
+        } else if self.width.first.is_none() {
+            advice += &format!(
+                "; if line {} is not the header, use `--skip-lines COUNT`",
+                self.layout.skipped_lines + 1
+            );
+        }
+        let reason = format!(
+            "expected {}, found {found}",
+            counted(expected as u64, "cell")
+        );
+        let row = self.cells.row();
+        let text = format!(
+            "{}:{}: {reason} in {}; {advice}",
+            self.name,
+            self.line,
+            cited(row)
+        );
+        self.malformed = Some(Malformed {
+            line: self.line,
+            text: row.into(),
+            reason,
+        });
+        Problem::Malformed(text)
+    }
+
+    #[inline]
+    fn check_quotes(&mut self) {
+        if let Some(index) = self.cells.misquoted {
+            self.quotes
+                .note_misquoted(&self.cells, index, &self.name, self.line);
+        }
+        if self.window.line() == self.line + 1 {
+            return;
+        }
+        self.joined_rows += 1;
+        if let Some(delimiter) = self.layout.delimiter.map(char::from) {
+            let mut names = self
+                .header
+                .iter()
+                .flat_map(|header| header.split(delimiter).skip(1));
+            let separator = Separator {
+                delimiter,
+                has_space: names.any(|name| name.starts_with(' ')),
+            };
+            self.quotes
+                .note_lines(&self.cells, separator, &self.name, self.line);
+        }
+    }
+
+    /// Reads the next row that holds data. Returns false at the end.
+    fn next_row(&mut self, input: &mut impl BufRead) -> Result<bool, Unusable> {
+        self.is_in_footer = false;
+        let mut skipped_bytes = 0;
+        let mut start = 0;
+        loop {
+            if !self.cells.continues() {
+                start = self.window.line();
+            }
+            let place = std::fmt::from_fn(|f| write!(f, "{}:{start}", self.name));
+            self.window
+                .check_gap(skipped_bytes)
+                .map_err(|error| Unusable::read(&place, &error))?;
+            let (line, length) = match self.batch.take_line(self.window.bytes(), &mut self.charset)
+            {
+                Some(line) => (Cow::Borrowed(line), line.len()),
+                None => {
+                    let length = self.window.line_length(input);
+                    let length = length.map_err(|error| Unusable::read(&place, &error))?;
+                    if self.window.bytes().is_empty() && self.cells.continues() {
+                        return Err(Unusable::file(place, self.cells.explain(Flaw::StrayQuote)));
+                    } else if self.window.bytes().is_empty() {
+                        return Ok(false);
+                    }
+                    let bytes = &self.window.bytes()[..length];
+                    (self.charset.decode_at(bytes, &place)?, length)
+                }
+            };
+            if let Some(footer) = &mut self.footer
+                && !self.cells.continues()
+                && footer.includes(&line)
+            {
+                footer.skip(&line, start, self.names.len(), self.header.as_deref());
+                self.is_in_footer = true;
+                self.window.skip_line(length);
+                return Ok(false);
+            }
+            self.cells
+                .push_line(&line)
+                .map_err(|flaw| Unusable::file(&place, self.cells.explain(flaw)))?;
+            self.window.skip_line(length);
+            if self.cells.continues() {
+                continue;
+            } else if self.cells.is_blank() {
+                self.empty_rows += 1;
+            } else if self.cells.lone_last().is_some_and(is_closing)
+                && self.checks != Checks::Declared
+            {
+                self.checks = Checks::Seen;
+            } else if self.has_only_names() {
+                if !self
+                    .cells
+                    .iter()
+                    .zip(&self.names)
+                    .all(|(cell, name)| cell.is_empty() || name.eq_ignore_ascii_case(cell.trim()))
+                {
+                    return Err(Unusable::file(
+                        place,
+                        "another table starts here, with its columns in a different order; give each table its own `--trace`",
+                    ));
+                }
+                self.repeated_headers += 1;
+            } else {
+                self.line = start;
+                return Ok(true);
+            }
+            skipped_bytes += length + 1;
+        }
+    }
+
+    /// Whether the row is a header again, in any case and order.
+    #[inline]
+    fn has_only_names(&self) -> bool {
+        let is_in_row = |index: usize| self.cells.contains(&self.names[index]);
+        self.width.named > 1
+            && self.cells.row().len() >= self.least_header_bytes
+            && (self.header.as_deref() == Some(self.cells.row())
+                || self.longest_name.is_some_and(is_in_row) && self.has_all_names())
+    }
+
+    #[cold]
+    fn has_all_names(&self) -> bool {
+        let names = &self.names[..self.width.named];
+        let mut named = names.iter().filter(|name| !name.starts_with(NUMBERED));
+        names.len() <= MAX_COMPARED_NAMES
+            && named.clone().all(|name| self.cells.contains(name))
+            && named.nth(1).is_some()
+    }
+
+    pub(super) fn notes(&self) -> Vec<String> {
+        let mut parts = Vec::new();
+        match self.layout.delimiter {
+            None | Some(b',') => {}
+            Some(b';') => parts.push("semicolons between columns".to_owned()),
+            Some(b'\t') => parts.push("tabs between columns".to_owned()),
+            Some(other) => parts.push(format!("`{}` between columns", other.escape_ascii())),
+        }
+        if self.charset == Charset::Windows {
+            parts.push("read as Windows-1252 (`--encoding` names another encoding)".to_owned());
+        } else if self.window.encoding() != Encoding::Utf8 {
+            parts.push("read as UTF-16".to_owned());
+        }
+        if self.is_header_assumed {
+            parts.push(format!(
+                "took line {} for the header (`--no-header` reads it as data)",
+                self.layout.skipped_lines + 1
+            ));
+        }
+        let footer_lines = self.footer.as_ref().map_or(0, |footer| footer.lines);
+        let counts = [
+            (
+                "read",
+                self.joined_rows,
+                "row",
+                " with a line break inside quotes",
+            ),
+            (
+                "skipped",
+                self.layout.skipped_lines,
+                "line",
+                " above the table",
+            ),
+            ("skipped", self.empty_rows, "empty row", ""),
+            ("skipped", self.repeated_headers, "repeated header", ""),
+            ("skipped", footer_lines, "line", " below the table"),
+            (
+                "trimmed the spaces around",
+                self.cells.trimmed,
+                "cell",
+                " (`--keep-spaces` keeps them)",
+            ),
+        ];
+        for (verb, count, noun, rest) in counts.into_iter().filter(|(_, count, ..)| *count > 0) {
+            parts.push(format!("{verb} {}{rest}", counted(count, noun)));
+        }
+        let mut notes = Vec::from_iter(
+            (!parts.is_empty()).then(|| format!("note: {}: {}", self.name, parts.join("; "))),
+        );
+        if let Some(footer) = &self.footer {
+            notes.extend(footer.warning(&self.name, self.line));
+        }
+        notes
+    }
+}
+
+/// The name of a column that has none.
+fn numbered(index: usize) -> String {
+    format!("{NUMBERED}{}", index + 1)
+}

@@ -1,0 +1,89 @@
+//! Checks the number of cells in each row of a table.
+//!
+//! Some programs end every row with a delimiter, but not the header. So a row may have more cells than the header, if those are empty
+//! and the other rows agree. A single such row more likely has a value with a delimiter in it, which has shifted the later cells.
+
+use super::cells::Cells;
+use pasc_traces::doubt::{Cause, Doubt};
+
+#[derive(Default)]
+pub(super) struct Width {
+    /// The cells of the header, or else of the first row.
+    pub(super) columns: usize,
+    /// The columns up to the last one that has a name.
+    pub(super) named: usize,
+    allows_short_rows: bool,
+    /// The cells of the first row.
+    pub(super) first: Option<usize>,
+    /// Whether a row has ended with a value, rather than with a delimiter.
+    has_bare_end: bool,
+    /// The line of the first row that has more cells than the header.
+    long_line: Option<u64>,
+    /// The line of the first such row that is also longer than the first row.
+    longer_line: Option<u64>,
+}
+
+impl Width {
+    pub(super) fn new(allows_short_rows: bool) -> Width {
+        Width {
+            allows_short_rows,
+            ..Width::default()
+        }
+    }
+
+    /// The error is the expected number of cells.
+    #[inline]
+    pub(super) fn check(&mut self, cells: &Cells, line: u64) -> Result<(), usize> {
+        let found = cells.iter().len();
+        if cells.used() > self.columns {
+            return Err(self.expected(found));
+        }
+        if self.allows_short_rows {
+            return self.check_uneven(cells, line);
+        }
+        if !self
+            .first
+            .map_or(found >= self.named, |first| found == first)
+        {
+            return Err(self.expected(found));
+        }
+        self.first = Some(found);
+        Ok(())
+    }
+
+    fn check_uneven(&mut self, cells: &Cells, line: u64) -> Result<(), usize> {
+        let found = cells.iter().len();
+        if found > self.columns && self.has_bare_end {
+            return Err(self.columns);
+        }
+        let first = *self.first.get_or_insert(found);
+        if found > self.columns {
+            self.long_line.get_or_insert(line);
+        }
+        if found > self.columns.max(first) {
+            self.longer_line.get_or_insert(line);
+        }
+        self.has_bare_end |= cells.used() == found;
+        Ok(())
+    }
+
+    fn expected(&self, found: usize) -> usize {
+        match self.first {
+            Some(first) if first != found && !self.allows_short_rows => first,
+            _ => self.columns,
+        }
+    }
+
+    /// About a long row that was read, because the rows before it did not contradict it.
+    pub(super) fn doubt(&self, file: &str) -> Option<Doubt> {
+        let line = if self.has_bare_end {
+            self.long_line?
+        } else {
+            self.longer_line?
+        };
+        let text = format!(
+            "{file}:{line}: this row has more cells than the table has columns, so its values may have shifted; a cell that contains the delimiter needs quotes"
+        );
+        Some(Doubt::new(Cause::LongRow, text))
+    }
+}
