@@ -8,8 +8,8 @@ use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::timer::Order;
 use pasc_vm::{Program, frame};
 
-const RELEASES: [&str; 7] = [
-    "c1da7af", "02bbb64", "f4d0b75", "f147907", "7fa589d", "836a23e", "736e08d",
+const RELEASES: [&str; 8] = [
+    "c1da7af", "02bbb64", "f4d0b75", "f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf",
 ];
 const SOURCE: &str = "tests/released/notes.pasc";
 const TRACE: &str = "tests/released/trace.jsonl";
@@ -130,6 +130,36 @@ fn snapshots_and_records_give_the_whole_state_and_take_new_records() {
             }
         }
     }
+}
+
+#[test]
+fn the_files_of_the_first_example_host_hold_its_notes() {
+    let program = compile(content(SOURCE));
+    let options = Options::new("notes", [1, 2]);
+    let snapshot = bytes("c1da7af", "host/snapshot");
+    let mut recovery = Recovery::<Hardened>::new(&program, &options, &snapshot).unwrap();
+    for record in Outputs::new(&bytes("c1da7af", "host/records")) {
+        recovery.replay(record).unwrap();
+    }
+    let epoch = u64::from_le_bytes(bytes("c1da7af", "host/released").try_into().unwrap());
+    let mut process = recovery.finish(Released::UpTo(epoch)).unwrap();
+
+    let armed = process.armed_timers().unwrap();
+    let (ordinal, time) = process.last_input();
+    let deadline = |order| Order::parse(order).unwrap().0.now.deadline;
+    let within_a_day = Outputs::new(&armed).filter(|order| deadline(order) < time + 86_400_000_000);
+    for (ordinal, order) in (ordinal + 1..).zip(within_a_day) {
+        let handled = process.handle(&Input::new(ordinal, deadline(order), order));
+        assert!(matches!(handled, Ok(Handled::Done { .. })), "{handled:?}");
+    }
+    let expected = concat!(
+        r#"state { notes: {"!words": Note { content: Content.Words(["eins", "zwei", "三"]), owner: "p1", "#,
+        r#"tags: {}, urgent: true }, "größe": Note { content: Content.Number(-42), owner: "p1", "#,
+        r#"tags: {b"\xff\x00"}, urgent: false }}, history: ["début", "put größe", "put brief", "#,
+        r#""put !words", "put due"], last: some(("due", 5)), ticks: 2 }"#,
+        "\n",
+    );
+    assert_eq!(state(&program, &mut process), expected);
 }
 
 #[test]

@@ -4,5 +4,4 @@ mod embedded;
 mod files;
 mod jobs;
 mod nodes;
-mod paths;
 mod projects;

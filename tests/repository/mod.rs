@@ -106,6 +106,13 @@ fn no_folder_of_a_crate_is_in_an_import_cycle() {
         }
     }
     assert!(imports[&("vm/", "gate")].contains(&("vm/", "lane")));
+    for folder in [
+        ("job/", "read"),
+        ("lang/", "lints"),
+        ("servers/simplekv/rust/", "lua"),
+    ] {
+        assert!(folders.contains(&folder), "{folder:?}");
+    }
     folders.iter().for_each(|it| assert_no_cycle(&imports, it));
 }
 
@@ -124,28 +131,55 @@ pub(crate) fn assert_no_cycle<T: Ord + std::fmt::Debug>(
     }
 }
 
+/// What the crates of each top-level folder may import, apart from their own folder.
+const LAYERS: [(&str, &[&str]); 8] = [
+    ("vm", &[]),
+    ("stdlib", &[]),
+    ("lang", &["vm", "stdlib"]),
+    ("runtime", &["vm", "lang"]),
+    (
+        "job",
+        &["vm", "runtime/traces", "runtime/host", "runtime/console"],
+    ),
+    ("servers", &["vm", "runtime"]),
+    ("tools", &["vm", "stdlib", "lang", "runtime", "job"]),
+    ("testing", &["vm", "lang", "runtime", "job", "tools/run"]),
+];
+
 #[test]
-fn the_runtime_does_not_depend_on_the_tools() {
+fn crates_import_only_from_the_layers_below() {
     let metadata = metadata();
-    let packages = metadata["packages"].as_array().unwrap();
-    let is_in = |path: &serde_json::Value, folder| {
-        path.as_str()
-            .is_some_and(|path| Path::new(path).starts_with(root().join(folder)))
+    let relative = |path: &serde_json::Value| {
+        let path = Path::new(path.as_str()?).strip_prefix(root()).ok()?;
+        Some(path.to_owned())
     };
-    let runtime: Vec<_> = packages
-        .iter()
-        .filter(|package| is_in(&package["manifest_path"], "runtime"))
-        .collect();
-    assert!(runtime.iter().any(|package| package["name"] == "pasc-node"));
-    for package in runtime {
+    let members = metadata["workspace_members"].as_array().unwrap();
+    let mut checked = BTreeSet::new();
+    for package in metadata["packages"].as_array().unwrap() {
+        let name = package["name"].as_str().unwrap();
+        if !members.contains(&package["id"]) || ["pasc", "pasc-benches"].contains(&name) {
+            continue;
+        }
+        let manifest = relative(&package["manifest_path"]).unwrap();
+        let layer = LAYERS
+            .iter()
+            .find(|(folder, _)| manifest.starts_with(folder));
+        let (folder, below) = layer.unwrap_or_else(|| panic!("{name} is in no layer"));
+        checked.insert(folder);
         for dependency in package["dependencies"].as_array().unwrap() {
-            let (user, used) = (&package["name"], &dependency["name"]);
-            assert!(
-                !is_in(&dependency["path"], "tools"),
-                "{user} depends on {used}"
-            );
+            // A crate's tests may use the layers above it.
+            if dependency["kind"] != "dev"
+                && let Some(used) = relative(&dependency["path"])
+            {
+                let is_below = below.iter().any(|allowed| used.starts_with(allowed));
+                assert!(
+                    is_below || used.starts_with(folder),
+                    "{name} imports {used:?}"
+                );
+            }
         }
     }
+    assert_eq!(checked.len(), LAYERS.len());
 }
 
 #[test]
@@ -332,4 +366,22 @@ fn the_host_and_the_core_have_no_module_of_the_same_name() {
         &modules("runtime/host/") & &modules("runtime/core/"),
         ["lib"].into()
     );
+}
+
+/// Git for Windows writes a text file in place of each link. So that the README's commands work in such a checkout,
+/// only Python's `harness` may be a link.
+#[test]
+fn nothing_that_cargo_needs_is_a_link() {
+    let mut folders = vec![root()];
+    while let Some(folder) = folders.pop() {
+        for entry in folder.read_dir().unwrap().flatten() {
+            let name = entry.file_name().to_string_lossy().into_owned();
+            if name.starts_with('.') || ["harness", "node_modules", "target"].contains(&&*name) {
+                continue;
+            }
+            let path = entry.path();
+            assert!(!path.is_symlink(), "{}", path.display());
+            folders.extend(path.is_dir().then_some(path));
+        }
+    }
 }

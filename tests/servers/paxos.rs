@@ -231,3 +231,13 @@ fn the_tests_in_all_files_of_paxos_pass() {
     let ran = pasc(&["test", "servers/paxos"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
 }
+
+/// Those messages belong to the node, so a program cannot choose other names for them.
+#[test]
+fn a_program_that_uses_the_store_can_still_declare_messages_of_the_node() {
+    let uses = "use \"./paxos/store.pasc\"\nuse \"./paxos/node.pasc\"\non Booted {}\n";
+    let folder = crate::common::folder("store_and_node");
+    crate::common::copy_server("paxos", &folder);
+    let ran = pasc(&["check", &crate::common::file(&folder, "own.pasc", uses)]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+}
