@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnostics::{Diagnostic, Finding};
+use crate::diagnostics::Diagnostic;
 use crate::resolve::{self, Files};
 use crate::source::Span;
 use crate::typed::Module;
@@ -51,17 +51,12 @@ pub(crate) fn check(files: &Files, extras: Extras) -> (Option<Module>, Vec<Diagn
 
 /// The diagnostics of a program, including those in the functions and tests of modules that it never runs.
 pub(crate) fn check_every_module(files: &Files) -> Vec<Diagnostic> {
-    check_with_edits(files).0
-}
-
-/// The same, and those of them that have an edit.
-pub(crate) fn check_with_edits(files: &Files) -> (Vec<Diagnostic>, Vec<Finding>) {
     with_checker(
         files,
         |it| !it.is_library,
         |mut checker| {
             run_stages(&mut checker);
-            (checker.names.diagnostics, checker.names.fixable)
+            checker.names.diagnostics
         },
     )
 }

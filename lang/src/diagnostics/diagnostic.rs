@@ -2,7 +2,9 @@
 //!
 //! The wording is made where the error is found, the layout in `render.rs`.
 
+use super::cause::Cause;
 use super::codes::{Code, Severity};
+use super::edit::{Edit, Hint};
 use crate::source::Span;
 
 /// A further place that explains the diagnostic.
@@ -27,6 +29,9 @@ pub struct Diagnostic {
     pub labels: Vec<Label>,
     /// A likely fix.
     pub hint: Option<String>,
+    /// The edit that follows the hint. It is boxed to keep a `Result` with a diagnostic small.
+    pub(crate) edit: Option<Box<Edit>>,
+    pub(crate) cause: Cause,
 }
 
 impl Diagnostic {
@@ -38,6 +43,8 @@ impl Diagnostic {
             span,
             labels: Vec::new(),
             hint: None,
+            edit: None,
+            cause: Cause::Other,
         }
     }
 
@@ -53,15 +60,37 @@ impl Diagnostic {
 
     /// Sets the hint.
     #[must_use]
-    pub fn hint(mut self, text: impl Into<String>) -> Self {
-        self.hint = Some(text.into());
-        self
+    pub fn hint(self, text: impl Into<String>) -> Self {
+        self.advise(Hint::new(text, None))
     }
 
     /// Sets the hint if there is one to set.
     #[must_use]
-    pub fn maybe_hint(mut self, text: Option<String>) -> Self {
-        self.hint = text.or(self.hint);
+    pub fn maybe_hint(self, text: Option<String>) -> Self {
+        self.advise(text.map(Hint::from))
+    }
+
+    /// Sets the hint and its edit, if there is a hint.
+    #[must_use]
+    pub(crate) fn advise(mut self, hint: impl Into<Option<Hint>>) -> Self {
+        if let Some(hint) = hint.into() {
+            self.set_hint(hint);
+        }
+        self
+    }
+
+    /// Replaces the hint together with its edit.
+    pub(crate) fn set_hint(&mut self, hint: Hint) {
+        self.hint = Some(hint.text);
+        self.edit = hint.edit.map(Box::new);
+        if hint.is_elsewhere {
+            self.cause = Cause::DeclaredElsewhere;
+        }
+    }
+
+    #[must_use]
+    pub(crate) fn because(mut self, cause: Cause) -> Self {
+        self.cause = cause;
         self
     }
 

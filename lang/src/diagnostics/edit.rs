@@ -1,11 +1,8 @@
 //! Edits that mend a mistake. The code that finds the mistake makes the edit, and only if it cannot change what the author meant.
-//!
-//! [`Diagnostic`] is a released type and cannot gain a field, so an edit travels beside it, in a [`Finding`].
 
-use super::diagnostic::Diagnostic;
 use crate::source::Span;
 
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
     Replace(Span, String),
     /// Adds `use std.name` to the file that has the mistake.
@@ -17,12 +14,17 @@ pub(crate) enum Edit {
 pub(crate) struct Hint {
     pub(crate) text: String,
     pub(crate) edit: Option<Edit>,
+    /// Whether it points to a declaration in another file.
+    pub(crate) is_elsewhere: bool,
 }
 
 impl Hint {
     pub(crate) fn new(text: impl Into<String>, edit: Option<Edit>) -> Hint {
-        let text = text.into();
-        Hint { text, edit }
+        Hint {
+            text: text.into(),
+            edit,
+            is_elsewhere: false,
+        }
     }
 
     /// A hint whose edit writes `code` in place of `span`.
@@ -46,32 +48,5 @@ impl From<String> for Hint {
 impl From<&str> for Hint {
     fn from(text: &str) -> Hint {
         Hint::new(text, None)
-    }
-}
-
-/// A diagnostic with the edit of its hint.
-#[derive(Clone, Debug)]
-pub(crate) struct Finding {
-    pub(crate) diagnostic: Diagnostic,
-    pub(crate) edit: Option<Edit>,
-}
-
-impl From<Diagnostic> for Finding {
-    fn from(diagnostic: Diagnostic) -> Finding {
-        let edit = None;
-        Finding { diagnostic, edit }
-    }
-}
-
-impl Diagnostic {
-    /// Sets the hint if there is one, and keeps its edit.
-    pub(crate) fn advise(self, hint: impl Into<Option<Hint>>) -> Finding {
-        match hint.into() {
-            Some(Hint { text, edit }) => Finding {
-                diagnostic: self.hint(text),
-                edit,
-            },
-            None => self.into(),
-        }
     }
 }

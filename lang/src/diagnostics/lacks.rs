@@ -1,11 +1,9 @@
 //! The wording for constructs that the language lacks, as far as several stages share it.
 
+use super::cause::Cause;
 use super::codes::Code;
 use super::diagnostic::Diagnostic;
 use crate::source::Span;
-
-/// How the message about such a construct begins.
-pub(crate) const LACKS: &str = "pasc has no ";
 
 pub(crate) const QUOTES_IN_TEXT: (&str, &str) = (
     "quote directly after `{` in a text",
@@ -28,6 +26,12 @@ pub(crate) const ATTRIBUTES: (&str, &str) = (
 );
 
 /// The error for a construct with this name, and the hint that says what to write instead.
-pub(crate) fn lacks(code: &'static Code, span: Span, (name, hint): (&str, &str)) -> Diagnostic {
-    Diagnostic::new(code, span, format!("{LACKS}{name}")).hint(hint)
+pub(crate) fn lacks(
+    code: &'static Code,
+    span: Span,
+    (name, hint): (&'static str, &str),
+) -> Diagnostic {
+    Diagnostic::new(code, span, format!("pasc has no {name}"))
+        .hint(hint)
+        .because(Cause::Lacks(name))
 }

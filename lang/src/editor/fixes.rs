@@ -1,10 +1,7 @@
 //! Quick fixes. The code that finds a mistake makes its edit; see `diagnostics/edit.rs`. An edit is offered only if the compiler then has
 //! nothing new to say.
 
-use crate::check::check_with_edits;
 use crate::diagnostics::{Diagnostic, Edit, codes};
-use crate::mistakes;
-use crate::resolve::load;
 use crate::source::{SourceFile, Span};
 
 /// An edit that makes a diagnostic go away.
@@ -18,28 +15,18 @@ pub struct Fix {
 
 /// The edits that mend `diagnostic`. `all` are the [diagnostics](super::diagnostics) of the program.
 pub fn fixes(program: &SourceFile, all: &[Diagnostic], diagnostic: &Diagnostic) -> Vec<Fix> {
-    let fix = match edit_for(program, diagnostic) {
-        Some(Edit::Replace(span, text)) => Fix { span, text },
-        Some(Edit::Import(module)) => import(program, diagnostic.span, &module),
+    let fix = match diagnostic.edit.as_deref() {
+        Some(Edit::Replace(span, text)) => Fix {
+            span: *span,
+            text: text.clone(),
+        },
+        Some(Edit::Import(module)) => import(program, diagnostic.span, module),
         None => return Vec::new(),
     };
     if !mends(&apply(program, &fix), &fix, all, diagnostic) {
         return Vec::new();
     }
     vec![fix]
-}
-
-/// Checks the program again for the edit of a diagnostic. If a later stage has replaced the hint, the first hint's edit no longer counts.
-fn edit_for(program: &SourceFile, diagnostic: &Diagnostic) -> Option<Edit> {
-    diagnostic.hint.as_ref()?;
-    let files = load(program);
-    let (mut found, mut fixable) = check_with_edits(&files);
-    found.extend(files.diagnostics.clone());
-    fixable.extend(mistakes::explain(&mut files.shown(found), program));
-    let mut fixable = fixable.into_iter();
-    fixable
-        .find(|finding| finding.diagnostic == *diagnostic)?
-        .edit
 }
 
 /// The program after an edit.

@@ -16,41 +16,40 @@ mod syntax;
 #[cfg(test)]
 mod tests;
 
-use crate::diagnostics::{Diagnostic, Edit, Finding, Hint, LACKS, codes, phrases};
+use crate::diagnostics::{Cause, Diagnostic, Edit, Expected, Hint, codes};
 use crate::source::{SourceFile, Span};
 use around::Around;
 pub(crate) use names::MAKE_DECIMAL;
 
-/// Adds hints, and drops the errors that only follow from another one. Returns the diagnostics whose new hints have an edit.
-pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) -> Vec<Finding> {
-    let mut fixable = Vec::new();
+/// Adds hints, and drops the errors that only follow from another one.
+pub(crate) fn explain(diagnostics: &mut Vec<Diagnostic>, source: &SourceFile) {
     recognise::name_constructs(diagnostics, source);
     drop_closing_quotes(diagnostics, source);
-    for diagnostic in diagnostics
-        .iter_mut()
-        .filter(|it| !it.message.starts_with(LACKS))
-    {
+    for diagnostic in diagnostics {
+        // A construct has its hint already, and a name from another file is no habit.
+        if matches!(diagnostic.cause, Cause::Lacks(_) | Cause::DeclaredElsewhere) {
+            continue;
+        }
         let (file, span) = source.find(diagnostic.span);
         let offset = diagnostic.span.start - span.start;
         diagnostic.span = span;
-        let edit = add_hint(diagnostic, file);
+        let hint = find_hint(diagnostic, file);
         let moved = |span: Span| Span {
             start: span.start + offset,
             end: span.end + offset,
         };
         diagnostic.span = moved(diagnostic.span);
-        if let Some(Edit::Replace(span, code)) = edit {
-            fixable.push(Finding {
-                diagnostic: diagnostic.clone(),
-                edit: Some(Edit::Replace(moved(span), code)),
-            });
+        if let Some(mut hint) = hint {
+            if let Some(Edit::Replace(span, _)) = &mut hint.edit {
+                *span = moved(*span);
+            }
+            diagnostic.set_hint(hint);
         }
     }
-    fixable
 }
 
-/// Adds the hint to a diagnostic whose span counts from the start of `source`, and returns its edit.
-fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) -> Option<Edit> {
+/// The hint for a diagnostic whose span counts from the start of `source`. The diagnostic may get a better span and message too.
+fn find_hint(diagnostic: &mut Diagnostic, source: &SourceFile) -> Option<Hint> {
     let text = source.slice(diagnostic.span);
     let around = Around::of(source, diagnostic.span);
     let hint: Hint = if diagnostic.code == &codes::UNBALANCED && text == "{" {
@@ -59,7 +58,11 @@ fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) -> Option<Edit> {
         diagnostic.span = span;
         hint.into()
     } else if diagnostic.code == &codes::SYNTAX {
-        let guess = syntax::guess(&around, phrases::expectation(diagnostic))?;
+        let expected = match diagnostic.cause {
+            Cause::Syntax(expected) => expected,
+            _ => Expected::Other,
+        };
+        let guess = syntax::guess(&around, expected)?;
         if let Some((span, message)) = guess.instead {
             diagnostic.span = span;
             diagnostic.message = message;
@@ -69,14 +72,10 @@ fn add_hint(diagnostic: &mut Diagnostic, source: &SourceFile) -> Option<Edit> {
         "to insert a value, write it between the braces: `\"{done} of {total}\"`".into()
     } else if diagnostic.code == &codes::BAD_CHARACTER {
         syntax::character(text, &around)?
-    } else if phrases::is_declared_elsewhere(diagnostic, text) {
-        // A name from another file is no habit.
-        return None;
     } else {
         names::hint(diagnostic, text, &around)?
     };
-    diagnostic.hint = Some(hint.text);
-    hint.edit
+    Some(hint)
 }
 
 /// A text in single quotes is one mistake, not one for each quote.

@@ -2,7 +2,7 @@
 
 use super::around::{Around, is_path, word_at_start};
 use super::{edits, methods};
-use crate::diagnostics::{Diagnostic, Edit, Hint, codes, phrases};
+use crate::diagnostics::{Cause, Diagnostic, Edit, Hint, codes};
 
 /// What stands for null.
 pub(super) const NO_VALUE: &str =
@@ -197,10 +197,10 @@ pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Opti
     } else if code == &codes::UNKNOWN_TYPE {
         Some(Hint::new(in_table(TYPES)?, same_type(text, around)))
     } else if code == &codes::UNKNOWN_METHOD {
-        methods::hint(phrases::receiver(diagnostic), text, around)
+        methods::hint(receiver(diagnostic), text, around)
     } else if code == &codes::UNKNOWN_FIELD {
         field(diagnostic, text, around)
-            .or_else(|| methods::hint(phrases::receiver(diagnostic), text, around))
+            .or_else(|| methods::hint(receiver(diagnostic), text, around))
     } else if code == &codes::UNKNOWN_FUNCTION {
         // The methods without arguments share a row.
         let hint = in_table(FUNCTIONS)?.replace(".abs()", &format!(".{text}()"));
@@ -217,6 +217,14 @@ pub(super) fn hint(diagnostic: &Diagnostic, text: &str, around: &Around) -> Opti
         value(diagnostic, around)
     } else {
         None
+    }
+}
+
+/// The type that lacks a field or method; empty for other diagnostics.
+fn receiver(diagnostic: &Diagnostic) -> &str {
+    match &diagnostic.cause {
+        Cause::UnknownMember(ty) => ty,
+        _ => "",
     }
 }
 
@@ -307,7 +315,7 @@ fn field(diagnostic: &Diagnostic, text: &str, around: &Around) -> Option<Hint> {
             around.replace_last("self.", ""),
         ));
     }
-    methods::exists(phrases::receiver(diagnostic), text).then(|| {
+    methods::exists(receiver(diagnostic), text).then(|| {
         Hint::new(
             format!("add parentheses to call the method: `{text}()`"),
             around.replace(format!("{text}()")),
@@ -330,7 +338,8 @@ fn decrement(text: &str, around: &Around) -> Option<Hint> {
 
 /// Values of another type where a habit explains them.
 fn value(diagnostic: &Diagnostic, around: &Around) -> Option<Hint> {
-    let wants = |ty: &str| phrases::expects_type(diagnostic, ty);
+    let wants =
+        |ty: &str| matches!(&diagnostic.cause, Cause::WrongType(expected) if **expected == *ty);
     if wants("bool") && matches!(around.last_word(), "or" | "and") && around.tail().contains("==") {
         let word = around.last_word();
         return Some(format!("write the comparison twice: `x == 1 {word} x == 2`").into());

@@ -7,7 +7,7 @@ use std::ops::Range;
 
 use super::constructs::{CONSTRUCTS, Construct, REPORTED_ONCE};
 use super::outline::{Word, outline};
-use crate::diagnostics::{Diagnostic, LACKS, MAX_DIAGNOSTICS, codes};
+use crate::diagnostics::{Cause, Diagnostic, MAX_DIAGNOSTICS, codes, lacks};
 use crate::source::{SourceFile, Span};
 use crate::syntax::Token;
 
@@ -24,10 +24,9 @@ pub(super) fn name_constructs(diagnostics: &mut Vec<Diagnostic>, source: &Source
         name_in_file(diagnostics, &file.text, offset);
     }
     let mut named = BTreeSet::new();
-    diagnostics.retain(|diagnostic| {
-        let name = diagnostic.message.strip_prefix(LACKS);
-        let once = REPORTED_ONCE.iter().find(|once| Some(**once) == name);
-        once.is_none_or(|name| named.insert(name))
+    diagnostics.retain(|diagnostic| match diagnostic.cause {
+        Cause::Lacks(name) if REPORTED_ONCE.contains(&name) => named.insert(name),
+        _ => true,
     });
 }
 
@@ -54,11 +53,11 @@ fn name_in_file(diagnostics: &mut Vec<Diagnostic>, text: &str, offset: usize) {
         let Some(at) = position(diagnostic) else {
             return true;
         };
+        let is_named = matches!(diagnostic.cause, Cause::Lacks(_));
         if !is_syntax_error(diagnostic) {
-            return at >= declaration_end || diagnostic.message.starts_with(LACKS);
+            return at >= declaration_end || is_named;
         }
-        if at < statement_end || diagnostic.message.starts_with(LACKS) || unknown > MAX_DIAGNOSTICS
-        {
+        if at < statement_end || is_named || unknown > MAX_DIAGNOSTICS {
             return at >= statement_end;
         }
         let error = words.partition_point(|word| word.range.end <= at);
@@ -67,9 +66,11 @@ fn name_in_file(diagnostics: &mut Vec<Diagnostic>, text: &str, offset: usize) {
             return true;
         };
         let (first, last) = (&words[found.start], &words[found.end - 1]);
-        diagnostic.span = Span::new(offset + first.range.start, offset + last.range.end);
-        diagnostic.message = format!("{LACKS}{}", construct.name);
-        diagnostic.hint = Some(construct.hint.to_string());
+        let span = Span::new(offset + first.range.start, offset + last.range.end);
+        *diagnostic = Diagnostic {
+            labels: std::mem::take(&mut diagnostic.labels),
+            ..lacks(diagnostic.code, span, (construct.name, construct.hint))
+        };
         let end = |depth| {
             let mut rest = words[found.end..].iter();
             let end = rest.find(|word| word.token == Token::Separator && word.depth <= depth);

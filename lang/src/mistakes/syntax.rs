@@ -4,7 +4,7 @@ use super::around::{Around, is_path, is_word, word_at_end, word_at_start};
 use super::edits;
 use super::names::{MAKE_DECIMAL, NO_VALUE};
 use super::outline::{Context, outline};
-use crate::diagnostics::{Edit, Hint, phrases};
+use crate::diagnostics::{Edit, Expected, Hint};
 use crate::source::Span;
 use crate::syntax::Token;
 
@@ -88,7 +88,7 @@ const USE: &str = "to use a module, write `use std.quorum` or `use \"./messages.
 const BITS: &str = "there are no bitwise operators; use methods such as `a.bit_and(b)`";
 
 /// What was probably meant where the text does not have the shape of a program.
-pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
+pub(super) fn guess(around: &Around, expected: Expected) -> Option<Guess> {
     foreign_statement(around)
         .or_else(|| variant(around, expected))
         .or_else(|| timers(around))
@@ -106,9 +106,9 @@ pub(super) fn guess(around: &Around, expected: &str) -> Option<Guess> {
 }
 
 /// A variant without its enum, which the parser takes for the start of a record or of `Enum.Variant`.
-fn variant(around: &Around, expected: &str) -> Option<Guess> {
+fn variant(around: &Around, expected: Expected) -> Option<Guess> {
     let name = around.last_word();
-    if !expected.contains("`.`") || !name.starts_with(char::is_uppercase) {
+    if expected != Expected::Dot || !name.starts_with(char::is_uppercase) {
         return None;
     }
     let mut owners = Vec::new();
@@ -234,28 +234,28 @@ fn foreign_statement(around: &Around) -> Option<Guess> {
 }
 
 /// What is missing at a place where the parser expected only `expected`.
-fn missing_part(around: &Around, expected: &str) -> Option<Guess> {
+fn missing_part(around: &Around, expected: Expected) -> Option<Guess> {
     let (found, first, last) = (around.found, around.first_word(), around.last_word());
     let hint = match (expected, found) {
-        ("`:`", ")" | ",") => format!("add the type of the parameter: `{last}: int`"),
-        ("`:`", "=") => format!("add the type: `{last}: int = …`"),
-        ("`:`", _) if is_type(last) => {
+        (Expected::Colon, ")" | ",") => format!("add the type of the parameter: `{last}: int`"),
+        (Expected::Colon, "=") => format!("add the type: `{last}: int = …`"),
+        (Expected::Colon, _) if is_type(last) => {
             format!("write the name before the type: `{found}: {last}`")
         }
-        ("`:`", _) if is_name(found) => {
+        (Expected::Colon, _) if is_name(found) => {
             format!("put a colon before the type: `{last}: {found}`")
         }
-        ("`=`", "\n" | "\r\n" | "}" | ";") if matches!(first, "let" | "var") => {
+        (Expected::Assign, "\n" | "\r\n" | "}" | ";") if matches!(first, "let" | "var") => {
             "every variable needs an initial value; write `= …` after it".to_string()
         }
-        ("`from`", _) => "name the sender: `send Message { … } from \"ann\"`".to_string(),
-        ("`{`", _) if first == "state" => {
+        (Expected::From, _) => "name the sender: `send Message { … } from \"ann\"`".to_string(),
+        (Expected::LeftBrace, _) if first == "state" => {
             "put state variables in braces: `state { total: int = 0 }`".to_string()
         }
-        (phrases::A_TEXT, _) => {
+        (Expected::Text, _) => {
             format!("add a title: `{first} \"the total is positive\" {{ … }}`")
         }
-        (phrases::A_DECLARATION, "let" | "var") => {
+        (Expected::Declaration, "let" | "var") => {
             "outside a handler, declare variables in `state { … }` and constants with `const`"
                 .to_string()
         }

@@ -410,7 +410,7 @@ impl Files {
             let library = std::iter::once(part).chain(labels).find(|it| it.is_library);
             if let Some(library) = library.filter(|_| is_clash) {
                 let hint = found.hint.as_deref().unwrap_or("rename yours");
-                found.hint = Some(format!("`{}` declares this name too; {hint}", library.name));
+                found.set_hint(format!("`{}` declares this name too; {hint}", library.name).into());
             }
             found
                 .labels
@@ -421,6 +421,7 @@ impl Files {
                 let (name, line, column) = (&part.name, place.line, place.column);
                 found.message = format!("{} ({name}:{line}:{column})", found.message);
                 found.span = part.used;
+                found.edit = None;
             }
         }
         settle(diagnostics)

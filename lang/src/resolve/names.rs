@@ -7,7 +7,7 @@ use pasc_vm::packing::{Packing, PackingId};
 use pasc_vm::program::MessageId;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
-use crate::diagnostics::{Diagnostic, Finding, Hint, MAX_DIAGNOSTICS, codes, did_you_mean};
+use crate::diagnostics::{Diagnostic, Hint, MAX_DIAGNOSTICS, codes, did_you_mean};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::Basic;
@@ -227,8 +227,6 @@ pub(crate) struct Names<'a> {
     /// The main file first.
     pub(crate) modules: Vec<Module<'a>>,
     pub(crate) diagnostics: Vec<Diagnostic>,
-    /// The diagnostics that came with an edit. Some may have been taken back.
-    pub(crate) fixable: Vec<Finding>,
 }
 
 impl<'a> Names<'a> {
@@ -265,21 +263,16 @@ impl<'a> Names<'a> {
             constants: IndexMap::new(),
             modules: modules.to_vec(),
             diagnostics: Vec::new(),
-            fixable: Vec::new(),
         }
     }
 
-    pub(crate) fn report(&mut self, finding: impl Into<Finding>) {
-        let finding = finding.into();
-        if finding.edit.is_some() {
-            self.fixable.push(finding.clone());
-        }
-        self.diagnostics.push(finding.diagnostic);
+    pub(crate) fn report(&mut self, diagnostic: Diagnostic) {
+        self.diagnostics.push(diagnostic);
     }
 
     /// Reports an error, and gives up on the construct that has it.
-    pub(crate) fn reject<T>(&mut self, finding: impl Into<Finding>) -> Option<T> {
-        self.report(finding);
+    pub(crate) fn reject<T>(&mut self, diagnostic: Diagnostic) -> Option<T> {
+        self.report(diagnostic);
         None
     }
 

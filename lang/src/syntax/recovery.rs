@@ -7,7 +7,7 @@ use lalrpop_util::ParseError;
 
 use super::builder::{Builder, Skipped};
 use super::token::Token;
-use crate::diagnostics::{Diagnostic, MAX_DIAGNOSTICS, codes, phrases};
+use crate::diagnostics::{Cause, Diagnostic, Expected, MAX_DIAGNOSTICS, codes};
 use crate::source::{Lines, Span};
 
 impl<'s> Builder<'s> {
@@ -62,9 +62,9 @@ impl<'s> Builder<'s> {
             Some(Token::Separator) => "unexpected end of line".to_string(),
             Some(_) => format!("unexpected `{}`", self.source.slice(span)),
         };
-        let message = match expectation(&expected, skipped) {
-            Some(expectation) => phrases::syntax_error(&found, &expectation),
-            None => found,
+        let (message, cause) = match expectation(&expected, skipped) {
+            Some((words, kind)) => (format!("{found}, expected {words}"), Cause::Syntax(kind)),
+            None => (found, Cause::Other),
         };
         let hint = match token {
             Some(Token::Separator) if self.token_after(span) == Some(Token::LeftBrace) => {
@@ -85,7 +85,7 @@ impl<'s> Builder<'s> {
             Some(Token::Assign) if expected.contains(&"==") => Some("use `==` to compare"),
             _ => None,
         };
-        let diagnostic = Diagnostic::new(&codes::SYNTAX, span, message);
+        let diagnostic = Diagnostic::new(&codes::SYNTAX, span, message).because(cause);
         self.syntax
             .push((skipped, diagnostic.maybe_hint(hint.map(str::to_string))));
     }
@@ -219,38 +219,55 @@ impl<'s> Builder<'s> {
 }
 
 /// What could have stood at the place of an error, in words, if that is short.
-fn expectation(expected: &[&str], skipped: Skipped) -> Option<String> {
+fn expectation(expected: &[&str], skipped: Skipped) -> Option<(String, Expected)> {
     let has = |name: &str| expected.contains(&name);
     if has("param") && has("record") && !has("lower") {
-        return Some(phrases::A_DECLARATION.to_string());
+        let words = "a declaration such as `on`, `message` or `state`";
+        return Some((words.to_string(), Expected::Declaration));
     }
     if skipped == Skipped::Step && has("start") && has("expect") && !has("param") {
-        return Some("`start`, `send`, `advance`, `expect` or `assert`".to_string());
+        let words = "`start`, `send`, `advance`, `expect` or `assert`";
+        return Some((words.to_string(), Expected::Other));
     }
     if has("let") && has("return") {
-        return Some("a statement".to_string());
+        return Some(("a statement".to_string(), Expected::Other));
     }
     if has("number") && has("true") {
-        return Some("an expression".to_string());
+        return Some(("an expression".to_string(), Expected::Other));
     }
-    let words: Vec<String> = expected
+    let tokens: Vec<&str> = expected
         .iter()
-        .filter(|name| **name != "bad" && (!has("lower") || !is_contextual(name)))
+        .copied()
+        .filter(|name| *name != "bad" && (!has("lower") || !is_contextual(name)))
         // Sizes are for packed records, which few write.
-        .filter(|name| **name != "number" || !has("fn") || has("true"))
+        .filter(|name| *name != "number" || !has("fn") || has("true"))
+        .collect();
+    let kind = match tokens[..] {
+        ["text"] => Expected::Text,
+        [":"] => Expected::Colon,
+        ["="] => Expected::Assign,
+        ["from"] => Expected::From,
+        ["{"] => Expected::LeftBrace,
+        _ if tokens.contains(&".") => Expected::Dot,
+        _ => Expected::Other,
+    };
+    let words: Vec<String> = tokens
+        .iter()
         .map(|name| match *name {
             "separator" => "the end of the line".to_string(),
             "number" => "a number".to_string(),
             "lower" => "a name".to_string(),
             "upper" => "a capitalized name".to_string(),
-            "text" => phrases::A_TEXT.to_string(),
+            "text" => "a text in quotes".to_string(),
             sign => format!("`{sign}`"),
         })
         .collect();
     match words.as_slice() {
         [] => None,
-        [one] => Some(one.clone()),
-        [first @ .., last] if words.len() <= 4 => Some(format!("{} or {last}", first.join(", "))),
+        [one] => Some((one.clone(), kind)),
+        [first @ .., last] if words.len() <= 4 => {
+            Some((format!("{} or {last}", first.join(", ")), kind))
+        }
         _ => None,
     }
 }

@@ -13,7 +13,8 @@ use super::scope::{Region, Scope};
 use super::test::Tests;
 use super::trees::ExprTypes;
 use super::uses::Uses;
-use crate::diagnostics::{Diagnostic, Finding, codes, phrases};
+use crate::diagnostics::codes::{self, Code};
+use crate::diagnostics::{Cause, Diagnostic};
 use crate::resolve::{Files, Names};
 use crate::source::{SourceFile, Span};
 use crate::syntax::ast;
@@ -80,8 +81,8 @@ impl<'a> Checker<'a> {
         }
     }
 
-    pub(super) fn report(&mut self, finding: impl Into<Finding>) {
-        self.names.report(finding);
+    pub(super) fn report(&mut self, diagnostic: Diagnostic) {
+        self.names.report(diagnostic);
     }
 
     pub(super) fn is_in_library(&self) -> bool {
@@ -97,15 +98,28 @@ impl<'a> Checker<'a> {
     }
 
     /// Reports an error, and gives up on the construct that has it.
-    pub(super) fn reject<T>(&mut self, finding: impl Into<Finding>) -> Option<T> {
-        self.names.reject(finding)
+    pub(super) fn reject<T>(&mut self, diagnostic: Diagnostic) -> Option<T> {
+        self.names.reject(diagnostic)
+    }
+
+    /// The error for a field or method that a type lacks; `kind` says which.
+    pub(super) fn unknown_member(
+        &self,
+        code: &'static Code,
+        ty: TypeId,
+        kind: &str,
+        name: &ast::Name,
+    ) -> Diagnostic {
+        let ty = self.type_name(ty);
+        let message = format!("`{ty}` has no {kind} `{}`", name.text);
+        Diagnostic::new(code, name.span, message).because(Cause::unknown_member(&ty))
     }
 
     /// The error for a value of the wrong type.
     pub(super) fn mismatch(&self, expected: TypeId, found: TypeId, span: Span) -> Diagnostic {
         let (expected, found) = (self.type_name(expected), self.type_name(found));
-        let message = phrases::wrong_type(&expected, format_args!("`{found}`"));
-        Diagnostic::new(&codes::MISMATCH, span, message)
+        let message = format!("expected `{expected}`, found `{found}`");
+        Diagnostic::new(&codes::MISMATCH, span, message).because(Cause::WrongType(expected.into()))
     }
 }
 

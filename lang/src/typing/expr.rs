@@ -6,7 +6,7 @@ use pasc_vm::natives::Native;
 use pasc_vm::types::{Type, TypeId};
 
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::*;
@@ -235,8 +235,8 @@ impl Checker<'_> {
                 .names
                 .near(name, fields.iter().map(|field| field.name.as_str())),
         };
-        let message = phrases::unknown_member(&self.type_name(record), "field", &name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_FIELD, name.span, message).advise(hint))
+        let error = self.unknown_member(&codes::UNKNOWN_FIELD, record, "field", name);
+        self.reject(error.advise(hint))
     }
 
     /// Types of index and value of a map or list; reports at `span` what is neither.

@@ -10,7 +10,7 @@ use super::call::{Called, Given};
 use super::checker::{Checker, all};
 use super::instances::is_function;
 use super::scope::{Passed, Region};
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast::{self, TypeForm};
 use crate::typed::FunctionId;
@@ -166,7 +166,7 @@ impl<'a> Checker<'a> {
         let (signature, acts) = (instance.signature.clone()?, instance.acts);
         if *asked != signature {
             let (expected, found) = (self.shape(asked), self.shape(&signature));
-            let message = phrases::wrong_type(&expected, format_args!("`{found}`"));
+            let message = format!("expected `{expected}`, found `{found}`");
             return self.reject(Diagnostic::new(&codes::MISMATCH, span, message));
         }
         if acts && direct && self.scope.region == Region::Pure {

@@ -5,7 +5,7 @@ use pasc_vm::types::{Field, Type, TypeId};
 
 use super::checker::Checker;
 use super::pattern::{Part, lets};
-use crate::diagnostics::{Diagnostic, codes, phrases};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{MessageName, unqualified};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -389,7 +389,7 @@ impl<'a> Checker<'a> {
             && let Some(Type::Map { .. } | Type::OrderedMap { .. } | Type::Option { .. }) =
                 self.types().get(ty)
         {
-            let message = phrases::wrong_type(self.type_name(ty), "an empty list");
+            let message = format!("expected `{}`, found an empty list", self.type_name(ty));
             let hint = match self.names.option_value(ty) {
                 Some(_) => "write `none`",
                 None => "write `{}` for an empty map",

@@ -8,7 +8,7 @@ use super::checker::Checker;
 use super::entry::after;
 use super::method_table::{Method, Receiver, is_mutating};
 use super::place::Change;
-use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
+use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::annotated::Target;
@@ -489,8 +489,8 @@ impl Checker<'_> {
             call => call,
         };
         let hint = hint.or_else(|| self.names.near(name, known));
-        let message = phrases::unknown_member(&self.type_name(ty), "method", &name.text);
-        self.reject(Diagnostic::new(&codes::UNKNOWN_METHOD, name.span, message).advise(hint))
+        let error = self.unknown_member(&codes::UNKNOWN_METHOD, ty, "method", name);
+        self.reject(error.advise(hint))
     }
 
     /// What is made of a text or bytes and a range of it. A slice of bytes is not made first.

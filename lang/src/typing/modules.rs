@@ -6,7 +6,7 @@
 use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, Hint, codes, phrases};
+use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::{OWN_NAMES, TimerName, VariableName, unqualified};
 use crate::source::Span;
 use crate::syntax::ast;
@@ -151,20 +151,19 @@ impl<'a> Checker<'a> {
 
     /// The hint that says how the code at `span` has to write a name of the module `owner`.
     pub(super) fn how_to_write(&self, owner: &str, name: &str, span: Span) -> Hint {
-        match self.names.module(owner).prefix {
-            _ if owner == self.functions.module => {
-                Hint::replacing(format!("write `{name}`"), span, name)
-            }
+        if owner == self.functions.module {
+            return Hint::replacing(format!("write `{name}`"), span, name);
+        }
+        let hint: Hint = match self.names.module(owner).prefix {
             Some(prefix) if self.scope.find(prefix).is_some() => {
-                let hint = phrases::add_prefix(prefix, name);
-                format!("{hint}, and rename the variable `{prefix}`, which hides the module").into()
+                format!("write `{prefix}.{name}`, and rename the variable `{prefix}`, which hides the module").into()
             }
-            Some(prefix) => Hint::replacing(
-                phrases::add_prefix(prefix, name),
-                span,
-                format!("{prefix}.{name}"),
-            ),
-            None => phrases::use_main_file(name).into(),
+            Some(prefix) => Hint::replacing(format!("write `{prefix}.{name}`"), span, format!("{prefix}.{name}")),
+            None => format!("the main file declares `{name}`; `use` that file, and write its name as a prefix").into(),
+        };
+        Hint {
+            is_elsewhere: true,
+            ..hint
         }
     }
 }

@@ -5,7 +5,7 @@ use pasc_vm::types::{Type, TypeId};
 use super::checker::Checker;
 use super::constant_patterns::captured;
 use super::shape::{Search, Shape};
-use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, Hint, codes, lacks, phrases};
+use crate::diagnostics::{CAPITALIZED_OPTIONS, Diagnostic, Hint, codes, lacks};
 use crate::source::Span;
 use crate::syntax::ast::{self, PatternKind};
 use crate::typed::alias::{Alias, PartName};
@@ -469,11 +469,7 @@ impl Checker<'_> {
             };
             let message = format!("the variant `{}` needs the name of its enum", name.text);
             let qualified = format!("{enum_name}.{}", name.text);
-            let hint = Hint::replacing(
-                phrases::add_prefix(&enum_name, &name.text),
-                name.span,
-                qualified,
-            );
+            let hint = Hint::replacing(format!("write `{qualified}`"), name.span, qualified);
             return self
                 .reject(Diagnostic::new(&codes::UNKNOWN_VARIANT, name.span, message).advise(hint));
         };
