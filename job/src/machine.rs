@@ -18,6 +18,7 @@ use pasc_vm::{Program, Value, timer};
 pub const MAX_CONSEQUENCES: u64 = 100_000;
 
 /// A program with the options of its process.
+#[derive(Clone)]
 pub struct Subject {
     /// What messages call the program.
     pub name: String,

@@ -1,10 +1,10 @@
 //! `pasc inject --load`: flips bits in a running server. Exits 1 if a client got a wrong answer.
 
-use super::print::{aligned, exit_code, write_json};
+use super::print::{exit_code, write_json};
 use crate::cli::inject::InjectArgs;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Shared;
-use pasc_console::report::say;
+use pasc_console::report::{aligned, say};
 use pasc_inject::native::attach::{Event, Outcome, Place, Report, Settings, run};
 use pasc_load::Load;
 use serde_json::{Map, Value, json};

@@ -2,11 +2,11 @@
 //! wrong answer, hung, or could not start again.
 
 use super::native::{executable, failed};
-use super::print::{aligned, exit_code, write_json};
+use super::print::{exit_code, write_json};
 use crate::cli::inject::InjectArgs;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Shared;
-use pasc_console::report::{count_grouped, quoted, say};
+use pasc_console::report::{aligned, count_grouped, quoted, say};
 use pasc_inject::ModeName;
 use pasc_inject::native::host::{self, Fault, Outcome, Report, Run, Settings, Target};
 use serde_json::{Map, Value, json};

@@ -1,13 +1,11 @@
 //! `pasc inject` on the virtual machine: faults in its memory, in messages and in recoveries.
 
 use super::mutation;
-use super::print::{
-    LISTED, aligned, command, exit_code, failed, in_each_mode, say_outcome, write_reports,
-};
+use super::print::{LISTED, command, exit_code, failed, in_each_mode, say_outcome, write_reports};
 use crate::cli::inject::{InjectArgs, Level};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output;
-use pasc_console::report::{count_grouped, say};
+use pasc_console::report::{aligned, count_grouped, say};
 use pasc_inject::{Check, MessageReport, Outcome, PRESETS, Report, Settings, Workload, grouped};
 use pasc_traces::near::did_you_mean;
 use std::time::Instant;
@@ -182,7 +180,7 @@ fn table(reports: &[Report]) -> String {
         let names = std::iter::once(name.to_owned());
         names.chain(cells).chain([meaning.to_owned()]).collect()
     };
-    let mut rows = vec![row("", &|report| report.mode.clone(), "")];
+    let mut rows: Vec<Vec<String>> = vec![row("", &|report| report.mode.clone(), "")];
     for outcome in Outcome::ALL.iter().filter(|outcome| !outcome.is_part()) {
         let number = |report: &Report| grouped(report.counts.of(*outcome));
         rows.push(row(outcome.name(), &number, outcome.text()));

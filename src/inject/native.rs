@@ -1,12 +1,12 @@
 //! `pasc inject --level native`: flips bits in registers and memory of this same executable while it runs.
 
-use super::print::{self, LISTED, aligned, command, exit_code, say_outcome, write_reports};
+use super::print::{self, LISTED, command, exit_code, say_outcome, write_reports};
 use crate::cli::inject::InjectArgs;
 use crate::load;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output;
 use pasc_console::progress::Shared;
-use pasc_console::report::{count_grouped, say};
+use pasc_console::report::{aligned, count_grouped, say};
 use pasc_inject::native::{NativeError, Only, Part, Preset, Progress, Report, Settings, Target};
 use pasc_inject::{ModeName, Outcome, Workload, WorkloadInput, grouped};
 use pasc_traces::near::did_you_mean;
@@ -223,12 +223,12 @@ fn table(reports: &[Report]) -> String {
         }
     }
     let meanings = outcomes().map(|outcome| [outcome.name(), outcome.text()].map(str::to_owned));
-    let meanings: Vec<_> = meanings.map(Vec::from).collect();
+    let meanings = Vec::from_iter(meanings);
     let numbers = 2..=rows[0].len();
     format!(
         "\n{}\n\n{}\n",
         aligned(&rows, numbers),
-        aligned(&meanings, 2..=2)
+        aligned(&meanings, ..0)
     )
 }
 

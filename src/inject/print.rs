@@ -7,7 +7,6 @@ use pasc_console::progress::Shared;
 use pasc_console::report::{quoted, say};
 use pasc_inject::{CampaignError, Outcome, Progress, Settings};
 use serde::Serialize;
-use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 
 /// How many silent corruptions are printed for each report.
@@ -54,22 +53,6 @@ pub(super) fn failed(error: CampaignError) -> Failed {
         CampaignError::TooLong(..) => Code::Undecided,
     };
     Failed::new(code, error.to_string())
-}
-
-/// Rows of equal length with their columns aligned: numbers to the right, others to the left.
-pub(super) fn aligned(rows: &[Vec<String>], numbers: RangeInclusive<usize>) -> String {
-    let columns = rows.first().map_or(0, Vec::len);
-    let width = |column: usize| rows.iter().map(|row| row[column].len()).max().unwrap_or(0);
-    let widths: Vec<usize> = (0..columns).map(width).collect();
-    let line = |row: &Vec<String>| {
-        let cells = row.iter().zip(&widths).enumerate();
-        let cells = cells.map(|(column, (cell, width))| match numbers.contains(&column) {
-            true => format!("{cell:>width$}"),
-            false => format!("{cell:width$}"),
-        });
-        cells.collect::<Vec<_>>().join("  ").trim_end().to_owned()
-    };
-    rows.iter().map(line).collect::<Vec<_>>().join("\n")
 }
 
 /// The part of the command that names the program and the trace. Commands that repeat a fault begin with it.

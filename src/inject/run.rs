@@ -1,11 +1,11 @@
 //! `pasc inject --level run`: flips bits anywhere in a real `pasc run`. Exits 1 if a run printed or saved a wrong line, or left one out unnoticed.
 
 use super::native::{executable, failed};
-use super::print::{LISTED, aligned, exit_code, write_reports};
+use super::print::{LISTED, exit_code, write_reports};
 use crate::cli::inject::InjectArgs;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Shared;
-use pasc_console::report::{count_grouped, say};
+use pasc_console::report::{aligned, count_grouped, say};
 use pasc_inject::ModeName;
 use pasc_inject::native::NativeError;
 use pasc_inject::native::command::{self, Outcome, Part, Settings, Target, Trial};

@@ -1,12 +1,12 @@
 //! `pasc compare`: which of several backups and directories to restore from.
 
 use super::logging::escaped;
-use super::status::aligned;
 use clap::Args;
 use pasc_backup::compare::{Candidate, choose};
 use pasc_backup::environment::{Environment, ThisMachine};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
+use pasc_console::report::aligned;
 use std::collections::BTreeSet;
 use std::path::PathBuf;
 
@@ -43,7 +43,7 @@ pub(crate) fn compare(args: &CompareArgs) -> Result<Code, Failed> {
             position.unwrap_or_else(|| "unknown".to_owned()),
         ]);
     }
-    print(aligned(&rows))?;
+    print(aligned(&rows, ..0) + "\n")?;
     let Some(chosen) = choose(&candidates) else {
         let text = format!(
             "cannot tell which holds all writes of the others: {}",

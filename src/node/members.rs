@@ -2,7 +2,6 @@
 
 use super::logging::escaped;
 use super::roll::{self, Entry};
-use super::status::aligned;
 use crate::load::cluster;
 use clap::{Args, Subcommand, value_parser};
 use pasc_cluster::Plan;
@@ -10,7 +9,7 @@ use pasc_cluster::orders::{Asking, Order, PAUSE, PROBE};
 use pasc_cluster::remote::{Session, from_json};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
-use pasc_console::report::say;
+use pasc_console::report::{aligned, say};
 use pasc_core::refusal::Refusal;
 use pasc_host::Span;
 use pasc_host::config::check_socket;
@@ -136,7 +135,7 @@ fn list(plan: &Plan) -> Result<Code, Failed> {
     }
     let heading = ["ID", "ADDRESS", "ROLE", "HAS DATA"].map(str::to_owned);
     let rows = Vec::from_iter([heading].into_iter().chain(members.into_iter().map(row)));
-    print(aligned(&rows))?;
+    print(aligned(&rows, ..0) + "\n")?;
     for entry in entries.iter().filter(|it| !it.is_outside()) {
         if let Err(cause) = &entry.answer {
             say(format!(

@@ -1,7 +1,7 @@
 //! `pasc sim`: right clusters pass, wrong ones are caught, a run depends on its seed alone, and a run that
 //! fails can be reduced and repeated.
 
-use crate::common::{Ran, folder, pasc, text};
+use crate::common::{Ran, assert_has, file, folder, pasc, text};
 use serde_json::Value as Json;
 use std::fs::read_to_string;
 use std::path::Path;
@@ -450,4 +450,20 @@ fn files_that_make_no_sense_are_refused_with_a_sentence() {
     assert_eq!(ran.code, 2, "{}", ran.err);
     let says = "it is empty; a cluster has at least a `name` and a `[[process]]`";
     assert!(ran.err.contains(says), "{}", ran.err);
+}
+
+#[test]
+fn a_linked_cluster_file_prefers_a_program_beside_the_link() {
+    let folder = folder("linked_cluster");
+    let (near, far) = (folder.join("near"), folder.join("far"));
+    for (folder, program) in [(&near, "near_mistake"), (&far, "far_mistake")] {
+        std::fs::create_dir(folder).unwrap();
+        file(folder, "p.pasc", format!("on start {{ {program}() }}\n"));
+    }
+    let cluster = "name = \"c\"\n[[process]]\nname = \"p\"\nprogram = \"p.pasc\"\n";
+    let link = near.join("cluster.toml");
+    std::os::unix::fs::symlink(file(&far, "cluster.toml", cluster), &link).unwrap();
+    assert_has(&pasc(&["sim", &text(&link)]).err, "near_mistake");
+    std::fs::remove_file(near.join("p.pasc")).unwrap();
+    assert_has(&pasc(&["sim", &text(&link)]).err, "far_mistake");
 }

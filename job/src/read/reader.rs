@@ -18,7 +18,6 @@ pub struct Reader<'p> {
     parsers: [Parser<'p>; 2],
     /// The memory that the records so far take, if the caller keeps them all.
     kept_bytes: Option<usize>,
-    has_ended: bool,
 }
 
 impl<'p> Reader<'p> {
@@ -41,7 +40,6 @@ impl<'p> Reader<'p> {
                 Parser::open(files, processes)?,
             ],
             kept_bytes: None,
-            has_ended: false,
         })
     }
 
@@ -77,15 +75,6 @@ impl<'p> Reader<'p> {
         self.parser().records()
     }
 
-    /// Checks at the end that all bytes of the trace were taken, as they are in the file.
-    pub fn check_complete(&self) -> Result<(), Problem> {
-        if self.has_ended {
-            Ok(())
-        } else {
-            Err(self.corrupted())
-        }
-    }
-
     /// The next record of a trace of one process; `None` at the end.
     pub fn read(&mut self) -> Result<Option<Record>, Problem> {
         Ok(self.read_for()?.map(|(_, record)| record))
@@ -108,10 +97,7 @@ impl<'p> Reader<'p> {
                     return self.keep(&record).map(|()| Some((process, record)));
                 }
                 Step::Skipped => {}
-                Step::End => {
-                    self.has_ended = true;
-                    return Ok(None);
-                }
+                Step::End => return Ok(None),
             }
         }
     }

@@ -5,6 +5,7 @@
 use std::cell::RefCell;
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};
+use std::ops::RangeBounds;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// After this much text, a recording takes no further message.
@@ -103,6 +104,24 @@ pub fn grouped(number: u64) -> String {
         ..1000 => number.to_string(),
         _ => format!("{},{:03}", grouped(number / 1000), number % 1000),
     }
+}
+
+/// A table of rows of equal length, without the columns that are empty. `numbers` names the columns that are aligned to the right.
+pub fn aligned(rows: &[impl AsRef<[String]>], numbers: impl RangeBounds<usize>) -> String {
+    let rows = Vec::from_iter(rows.iter().map(AsRef::as_ref));
+    let columns = rows.first().map_or(0, |row| row.len());
+    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
+    let widths = Vec::from_iter((0..columns).filter_map(width));
+    let line = |row: &&[String]| {
+        let cells = row.iter().zip(&widths).enumerate();
+        let cells = cells.filter(|(_, (_, width))| **width > 0);
+        let cells = cells.map(|(column, (cell, width))| match numbers.contains(&column) {
+            true => format!("{cell:>width$}"),
+            false => format!("{cell:width$}"),
+        });
+        Vec::from_iter(cells).join("  ").trim_end().to_owned()
+    };
+    Vec::from_iter(rows.iter().map(line)).join("\n")
 }
 
 /// Quotes an argument for a shell.

@@ -3,8 +3,6 @@
 //! Decoding gives UTF-8 with `\n` and without the mark. A [`Style`] remembers the original form, so that a file can be
 //! written back as it was saved. Legacy encodings such as Windows-1252 are refused, because they can only be guessed.
 
-use std::fmt;
-
 /// What may stand before a text in UTF-8 and says nothing.
 pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
@@ -140,7 +138,8 @@ impl Style {
 }
 
 /// Why bytes are not text.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("line {line}: {problem}")]
 pub struct NotText {
     /// The line of the first invalid character, from 1.
     pub line: usize,
@@ -154,14 +153,6 @@ impl NotText {
         NotText { line: 1, problem }
     }
 }
-
-impl fmt::Display for NotText {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "line {}: {}", self.line, self.problem)
-    }
-}
-
-impl std::error::Error for NotText {}
 
 /// The text of a file, and how it was saved.
 pub fn decode(bytes: &[u8]) -> Result<(String, Style), NotText> {

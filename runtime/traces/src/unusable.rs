@@ -1,11 +1,12 @@
 //! Files that cannot be used, in words for people.
 
-use std::fmt::{self, Display};
+use std::fmt::Display;
 use std::io;
 use std::path::Path;
 
 /// Why a file, or a place in it, cannot be used: `NAME: PROBLEM`.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
+#[error("{text}")]
 pub struct Unusable {
     text: String,
     is_out_of_memory: bool,
@@ -38,14 +39,6 @@ impl Unusable {
     }
 }
 
-impl Display for Unusable {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(&self.text)
-    }
-}
-
-impl std::error::Error for Unusable {}
-
 /// The name of a file as messages show it; `-` stands for the standard streams.
 pub fn shown(path: &Path, standard: &str) -> String {
     if path.as_os_str() == "-" {
@@ -74,23 +67,15 @@ pub fn reason(error: &io::Error) -> String {
 }
 
 /// Why there is no next record.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Problem {
     /// This one is malformed; the next may be read.
+    #[error("{0}")]
     Malformed(String),
     /// Nothing further can be read.
+    #[error("{0}")]
     Broken(Unusable),
     /// A bit flipped while the trace was read.
+    #[error("{0}")]
     Corrupted(String),
 }
-
-impl Display for Problem {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Problem::Malformed(text) | Problem::Corrupted(text) => f.write_str(text),
-            Problem::Broken(unusable) => unusable.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for Problem {}

@@ -10,7 +10,7 @@ use clap::Args;
 use pasc_cluster::Plan;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::{Standard, print};
-use pasc_console::report::say;
+use pasc_console::report::{aligned, say};
 use pasc_host::Span;
 use readiness::{Readiness, State, shortfall};
 use repetitions::Said;
@@ -248,7 +248,7 @@ impl Nodes {
                 observed(process),
             ]);
         }
-        aligned(&rows)
+        aligned(&rows, ..0) + "\n"
     }
 }
 
@@ -329,17 +329,4 @@ fn observed(process: &Map<String, Json>) -> String {
     let fields = fields.filter(|(name, value)| !follows_table(name) || !value.is_string());
     let fields = fields.map(|(name, value)| format!("{name} {value}"));
     fields.collect::<Vec<_>>().join(", ")
-}
-
-pub(super) fn aligned<const N: usize>(rows: &[[String; N]]) -> String {
-    let width = |column: usize| rows.iter().map(|row| row[column].chars().count()).max();
-    let widths: Vec<usize> = (0..N).map(|column| width(column).unwrap_or(0)).collect();
-    let mut text = String::new();
-    for row in rows {
-        let cells = row.iter().zip(&widths).filter(|(_, width)| **width > 0);
-        let cells = cells.map(|(cell, width)| format!("{cell:width$}"));
-        text += cells.collect::<Vec<_>>().join("  ").trim_end();
-        text.push('\n');
-    }
-    text
 }

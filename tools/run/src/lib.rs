@@ -13,7 +13,6 @@ pub mod explore;
 pub mod folder;
 pub mod load;
 mod message;
-pub mod process;
 pub mod project;
 pub mod run;
 pub mod sample;

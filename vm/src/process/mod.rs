@@ -48,58 +48,35 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
 /// Why a process did not start.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum StartError {
     /// The program is not one that the compiler makes.
+    #[error("the program is damaged: {0}")]
     Program(verify::Fault),
     /// The own address is empty or too long.
+    #[error("the address of a process has 1 to {MAX_ADDRESS_BYTES} bytes")]
     Address,
     /// A parameter is unknown, missing or of another type, or the host lacks an extension; a sentence.
+    #[error("{0}")]
     Param(String),
     /// The handler that gives the state its initial values failed.
+    #[error("the state has no initial value: {0}")]
     Init(Failure),
 }
 
-impl std::fmt::Display for StartError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            StartError::Program(fault) => write!(f, "the program is damaged: {fault}"),
-            StartError::Address => {
-                write!(
-                    f,
-                    "the address of a process has 1 to {MAX_ADDRESS_BYTES} bytes"
-                )
-            }
-            StartError::Param(text) => f.write_str(text),
-            StartError::Init(failure) => write!(f, "the state has no initial value: {failure}"),
-        }
-    }
-}
-
-impl std::error::Error for StartError {}
-
 /// Why a message was not handled to its end.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Failure {
     /// The handler failed. The state is as before, nothing was sent, the process goes on.
+    #[error("{0}")]
     Error(Box<RuntimeError>),
     /// Corruption was detected. The process has stopped.
+    #[error("{0}")]
     Trap(Trap),
     /// The process had stopped before.
+    #[error("the process has stopped after a trap")]
     Stopped,
 }
-
-impl std::fmt::Display for Failure {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            Failure::Error(error) => error.fmt(f),
-            Failure::Trap(trap) => trap.fmt(f),
-            Failure::Stopped => f.write_str("the process has stopped after a trap"),
-        }
-    }
-}
-
-impl std::error::Error for Failure {}
 
 /// What became of an input.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]

@@ -272,31 +272,18 @@ fn take_over<M: Mode>(
 }
 
 /// Why a process was not rebuilt.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RecoverError {
     /// The program or the options are not acceptable.
+    #[error("{0}")]
     Start(StartError),
     /// The snapshot or a record is not acceptable.
+    #[error("{0}")]
     Data(RecoveryError),
     /// The state is of another version of the program, which this one cannot take over: sentences that say why.
+    #[error("the state is of another version of the program: {}", .0.join("; "))]
     Upgrade(Vec<String>),
     /// The two copies that were restored differ, or a migration or `on upgrade` failed.
+    #[error("{0}")]
     Failure(Failure),
 }
-
-impl std::fmt::Display for RecoverError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            RecoverError::Start(error) => error.fmt(f),
-            RecoverError::Data(error) => error.fmt(f),
-            RecoverError::Upgrade(problems) => write!(
-                f,
-                "the state is of another version of the program: {}",
-                problems.join("; ")
-            ),
-            RecoverError::Failure(failure) => failure.fmt(f),
-        }
-    }
-}
-
-impl std::error::Error for RecoverError {}

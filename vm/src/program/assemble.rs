@@ -75,12 +75,6 @@ impl Assembler {
         self.emit(Instruction::Jump { to: label.target() }, span);
     }
 
-    /// Whether the next instruction starts a block, so that nothing falls through to here unless a
-    /// conditional jump stands before.
-    pub fn at_block_start(&self) -> bool {
-        !self.block_open
-    }
-
     /// The position of the next instruction.
     pub fn position(&self) -> Target {
         Target(self.words.len() as u32)

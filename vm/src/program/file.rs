@@ -34,40 +34,25 @@ const SAME_TABLES: u32 = 4;
 pub const MAX_FILE_BYTES: usize = 1 << 30;
 
 /// Why a file is no program.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum FileError {
     /// It does not begin like a program file.
+    #[error("this is no program file")]
     Magic,
     /// It is of another version of the format.
+    #[error("the program file has version {0} of the format, this machine reads \
+         versions {first} and {SAME_TABLES} to {VERSION}; build it again from its source", first = released::VERSION)]
     Version(u32),
     /// Its CRC does not match: it was cut or damaged.
+    #[error("the program file is damaged: its CRC does not match")]
     Crc,
     /// Its tables do not decode.
+    #[error("the program file is damaged: its tables do not decode")]
     Tables,
     /// It is larger than [`MAX_FILE_BYTES`].
+    #[error("a program file has at most {MAX_FILE_BYTES} bytes")]
     TooLarge,
 }
-
-impl std::fmt::Display for FileError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            FileError::Magic => f.write_str("this is no program file"),
-            FileError::Version(version) => write!(
-                f,
-                "the program file has version {version} of the format, this machine reads \
-                 versions {} and {SAME_TABLES} to {VERSION}; build it again from its source",
-                released::VERSION
-            ),
-            FileError::Crc => f.write_str("the program file is damaged: its CRC does not match"),
-            FileError::Tables => {
-                f.write_str("the program file is damaged: its tables do not decode")
-            }
-            FileError::TooLarge => write!(f, "a program file has at most {MAX_FILE_BYTES} bytes"),
-        }
-    }
-}
-
-impl std::error::Error for FileError {}
 
 /// The bytes of a program file. Fails only if the host has no memory.
 pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {

@@ -85,7 +85,6 @@ pub enum Kind {
 
 /// What an instruction does besides writing its result. The compiler reorders, drops and shares by this alone.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Effect {
     /// Nothing, so it can be left out if its result is not used.
     Pure,
@@ -97,7 +96,6 @@ pub enum Effect {
 
 /// What the result of an instruction refers to.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
-#[non_exhaustive]
 pub enum Output {
     /// It has no result.
     Nothing,

@@ -292,11 +292,6 @@ impl Program {
         })
     }
 
-    /// The position in the fixed area of a parameter.
-    pub fn param_offset(&self, index: usize) -> FixedOffset {
-        FixedOffset(FIXED_START + self.types.field_offset(self.params_record, index))
-    }
-
     /// The position in the fixed area of the first constant.
     pub fn constants_offset(&self) -> FixedOffset {
         constants_offset(&self.types, self.params_record)

@@ -68,7 +68,7 @@ pub enum Length {
     Rest,
 }
 
-/// What [`Number::bytes`] has in addition for a float. [`Form`] is released, and cannot get a variant for it.
+/// What [`Number::bytes`] has in addition for a float. Built programs store it that way.
 const FLOAT: u8 = 64;
 
 impl Number {

@@ -10,7 +10,6 @@ use std::fmt;
 
 /// Values that a plan discards.
 #[derive(Clone, Debug)]
-#[non_exhaustive]
 pub enum Loss {
     /// The variable with this name is dropped.
     Variable(String),

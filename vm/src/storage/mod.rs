@@ -20,15 +20,19 @@ pub mod upgrade;
 use crate::codec::frame::CRC_BYTES;
 
 /// Why a snapshot or record was refused.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum RecoveryError {
     /// It is cut, or its CRC does not match.
+    #[error("the snapshot or record is damaged")]
     Damaged,
     /// It is of another version of the format.
+    #[error("the snapshot has another version of the format")]
     Version,
     /// The record is of a program with another state than the snapshot, or a snapshot of format 1 is of another program.
+    #[error("the snapshot or record is of a program with another state")]
     Program,
     /// The record does not follow on what was restored so far: records are missing, or come twice.
+    #[error("the record follows on epoch {record}, but the state is at epoch {state}")]
     Gap {
         /// The epoch of the state so far.
         state: u64,
@@ -36,9 +40,14 @@ pub enum RecoveryError {
         record: u64,
     },
     /// It does not fit into the limits.
+    #[error("the state exceeds the limit `state_words`")]
     TooLarge,
     /// Snapshot and records end before the last commit whose outputs were released: the process
     /// would forget what it promised.
+    #[error(
+        "snapshot and records reach epoch {reached}, but outputs of epoch {released} were \
+         released: the process would forget what it promised"
+    )]
     Forgetful {
         /// The epoch that was reached.
         reached: u64,
@@ -46,30 +55,6 @@ pub enum RecoveryError {
         released: u64,
     },
 }
-
-impl std::fmt::Display for RecoveryError {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        match self {
-            RecoveryError::Damaged => f.write_str("the snapshot or record is damaged"),
-            RecoveryError::Version => f.write_str("the snapshot has another version of the format"),
-            RecoveryError::Program => {
-                f.write_str("the snapshot or record is of a program with another state")
-            }
-            RecoveryError::Gap { state, record } => write!(
-                f,
-                "the record follows on epoch {record}, but the state is at epoch {state}"
-            ),
-            RecoveryError::TooLarge => f.write_str("the state exceeds the limit `state_words`"),
-            RecoveryError::Forgetful { reached, released } => write!(
-                f,
-                "snapshot and records reach epoch {reached}, but outputs of epoch {released} were \
-                 released: the process would forget what it promised"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for RecoveryError {}
 
 /// The record's content, if its CRC matches.
 fn checked(bytes: &[u8], magic: [u8; 4], header: usize) -> Result<&[u8], RecoveryError> {

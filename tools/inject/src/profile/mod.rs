@@ -12,11 +12,12 @@ mod time;
 
 pub use flame::By;
 
+use crate::injector::worker::in_mode;
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
-use pasc_run::in_mode;
-use pasc_run::process::Subject;
+use pasc_job::machine::Subject;
 use pasc_vm::Program;
+use pasc_vm::{Hardened, Plain};
 
 /// The profile of a program on one trace.
 pub struct Profile<'p> {
@@ -39,14 +40,17 @@ impl<'p> Profile<'p> {
         if inputs.len() <= skipped {
             return Err(Failed::io("the trace has no inputs to profile"));
         }
-        let times = in_mode!(mode, pasc_vm::M => time::measure::<M>(program, options, inputs))?;
+        let times = match mode {
+            ModeName::Plain => time::measure::<Plain>(program, options, inputs)?,
+            ModeName::Hardened => time::measure::<Hardened>(program, options, inputs)?,
+        };
         let mut adding = shares::Adding::new(program);
         let add = &mut |index: usize, steps: &[count::Step]| {
             if index >= skipped {
                 adding.add(steps, times[index]);
             }
         };
-        in_mode!(mode, pasc_vm_probed::M => count::count::<M>(program, options, inputs, add))?;
+        in_mode!(mode, M => count::count::<M>(program, options, inputs, add))?;
         Ok(Profile {
             program,
             shares: adding.finish(),

@@ -1,9 +1,9 @@
 //! A process that takes the steps of a test, and can go back to an earlier state.
 
 use crate::message;
-use crate::process::{Subject, not_started};
 use pasc_console::exit::Failed;
 use pasc_host::timers::Timers;
+use pasc_job::machine::{Subject, not_started};
 use pasc_vm::Value;
 use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::extension::observer;

@@ -11,10 +11,10 @@
 //!
 //! `ADDRESS/` before it names one of several processes.
 
-use crate::process::Process;
 use pasc_console::exit::Failed;
 use pasc_console::report::{count, say};
 use pasc_host::config::ModeName;
+use pasc_job::machine::Process;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{Record, Whose};
 use pasc_vm::Program;

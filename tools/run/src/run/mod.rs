@@ -16,45 +16,16 @@ pub use flip::find_process;
 pub(crate) use inspect::{Question, Selector};
 pub(crate) use invariants::When;
 pub(crate) use settings::reports;
-pub use settings::{OutputForm, Settings, StateForm, StatsForm};
+pub use settings::{StateForm, StatsForm};
 pub(crate) use snapshot::Snapshots;
 pub(crate) use watchers::Tools;
 
-use crate::compare::Effort;
-use crate::process::Subject;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::review::Review;
 use pasc_job::plan::Plan;
 use pasc_job::resume::Start;
-use std::path::Path;
 use watchers::Watchers;
 
-/// Runs the processes to the end of the trace, and reports everything that goes wrong on the way.
-pub fn run(subjects: &[Subject], trace: &Path, settings: &Settings) -> Result<Code, Failed> {
-    let tools = Tools {
-        flips: settings.flips,
-        builds: &[],
-        effort: Effort::Unbounded,
-        expect: settings.expect,
-        snapshots: &Snapshots {
-            review: &Review::new(false, false),
-            options: Vec::new(),
-            command: None,
-            transcript: None,
-        },
-        question: None,
-        invariants: if settings.checks_invariants {
-            When::Always
-        } else {
-            When::InTests
-        },
-        defers_interrupt: false,
-    };
-    let plans = pasc_host::sides::both(|_| settings.plan(subjects, trace));
-    run_watched(&plans, Start::default(), &tools)
-}
-
-/// Like [`run`], with a plan for each side. The first process can continue from a saved state.
+/// Runs the processes to the end of their inputs, with a plan for each side. The first process can continue from a saved state.
 pub(crate) fn run_watched(plans: &[Plan; 2], start: Start, tools: &Tools) -> Result<Code, Failed> {
     watchers::compare_initial_values(&plans[0], tools.builds)?;
     pasc_job::world::run(plans, start, &|| {

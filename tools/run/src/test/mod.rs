@@ -86,7 +86,8 @@ pub fn message(
     ends: [&str; 2],
 ) -> Result<Vec<u8>, String> {
     let own = &options.own_address;
-    let process = crate::process::Process::start(ModeName::Plain, Whose { program, own }, options);
+    let process =
+        pasc_job::machine::Process::start(ModeName::Plain, Whose { program, own }, options);
     let mut process = process.map_err(|error| error.to_string())?;
     let made = process.vm.probe(probe);
     runner::readdressed(made.map_err(|error| error.to_string())?.1.bytes(), ends, 1)

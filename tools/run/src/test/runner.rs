@@ -2,11 +2,11 @@
 
 use super::expect;
 use crate::compare::{Budgeted, Step};
-use crate::process::{MAX_CONSEQUENCES, Process, not_started};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
 use pasc_job::machine::Outcome;
+use pasc_job::machine::{MAX_CONSEQUENCES, Process, not_started};
 use pasc_lang::FROM_MIGRATION;
 use pasc_lang::testing::{Expected, Operand, ProbeId, Script};
 use pasc_traces::{Record, Whose};

@@ -7,7 +7,6 @@
 
 use super::smaller::{self, Body};
 use super::writer::Writer;
-use crate::process::{Subject, TimersBy};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{count, say};
@@ -16,6 +15,8 @@ use pasc_job::feed::{Feed, Records};
 use pasc_job::limits;
 use pasc_job::machine::Outcome;
 use pasc_job::machine::Process;
+use pasc_job::machine::Subject;
+use pasc_job::options::schedule::TimersBy;
 use pasc_job::plan::Plan;
 use pasc_job::replay::{Halt, Kept, Replay};
 use pasc_job::world::start_machines;
@@ -52,8 +53,8 @@ impl Shrinker<'_> {
         let reduction = Reduction {
             plan: &Plan {
                 mode: self.mode,
-                timers: self.timers.of_plan(),
-                ..Plan::of_trace(vec![self.subject.of_plan()], trace)
+                timers: self.timers,
+                ..Plan::of_trace(vec![self.subject.clone()], trace)
             },
             attempts: self.attempts,
             checks_each_input: true,

@@ -1,7 +1,7 @@
 //! Encodes and decodes the entries of `Lifetime::dropped`.
 //!
-//! A released type cannot gain fields, so that list holds flags and the compiler's field marks beside the names of dropped variables.
-//! Program files store the entries, and a version's id covers them. So the tokens below are part of a format, and never change. Each has
+//! That list holds flags and the compiler's field marks beside the names of dropped variables. Built programs and states store it, and a
+//! version's id covers it, so a new field of `Program` would change the id of every stored version. The tokens below are part of a format, and never change. Each has
 //! a space, which no variable can have in its name.
 
 use crate::program::Lifetime;

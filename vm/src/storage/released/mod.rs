@@ -1,4 +1,5 @@
-//! Readers of the formats that earlier releases wrote. `docs/operating/upgrading-pasc.md` lists the formats of each release.
+//! Reads what the first release stored: state snapshots of format 1 with their records, and the timers of its binary traces.
+//! `docs/operating/upgrading-pasc.md` lists the formats of each release.
 //!
 //! Each reader turns old bytes into today's when they are loaded, so the rest of the machine knows one format only.
 //! Nothing writes an old format.

@@ -9,6 +9,7 @@ use pasc_console::report::{record, say};
 use pasc_host::config::ModeName;
 use pasc_job::file::JobFile;
 use pasc_job::job::Job;
+use pasc_job::machine::Subject;
 use pasc_job::options::files::FileArgs;
 use pasc_job::options::schedule::ScheduleArgs;
 use pasc_job::options::{ProgramArgs, words};
@@ -119,7 +120,7 @@ impl Studied<'_> {
     }
 
     /// Runs once, and returns the first process with exactly the inputs that it got.
-    pub fn workload(&self) -> Result<(crate::process::Subject, Vec<Record>), Failed> {
+    pub fn workload(&self) -> Result<(Subject, Vec<Record>), Failed> {
         let (_, plan) = self.plan(ModeName::Hardened, load::program)?;
         let mut replay = Replay::open(&plan)?;
         let inputs = replay.inputs(&mut start_machines(&plan, None)?);
@@ -129,7 +130,7 @@ impl Studied<'_> {
         let first = &plan.subjects[0];
         let mut options = first.options.clone();
         options.limits = replay.limits;
-        let subject = crate::process::Subject {
+        let subject = Subject {
             name: first.name.clone(),
             program: first.program.clone(),
             options: options.sealed(),

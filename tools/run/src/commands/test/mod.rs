@@ -2,6 +2,7 @@
 
 mod build;
 mod jobs;
+mod junit;
 mod report;
 mod rerun;
 mod shared;
@@ -295,7 +296,7 @@ impl Run<'_> {
                 name: &test.name,
                 line,
                 mode,
-                seconds: since.elapsed().as_secs_f64(),
+                time: since.elapsed(),
                 failed,
             })?;
             for note in tally.iter().flat_map(Tally::notes) {

@@ -1,15 +1,15 @@
-//! How tests went: lines for people, JSON Lines, and the XML of JUnit that build servers read.
+//! How tests went: lines for people, and JSON Lines.
 
+use super::junit::Junit;
 use crate::test::FailedTest;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::{Standard, Target};
+use pasc_console::output::Standard;
 use pasc_console::report::{count, painted, record, say};
 use pasc_lang::SourceFile;
 use pasc_vm::process::{Hardened, Mode};
 use serde_json::json;
-use std::fmt::Write;
 use std::path::{Path, PathBuf};
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 /// One test, in every mode.
 pub(super) struct Tested<'a> {
@@ -19,7 +19,7 @@ pub(super) struct Tested<'a> {
     pub(super) line: u32,
     /// The mode whose outcome is reported.
     pub(super) mode: &'static str,
-    pub(super) seconds: f64,
+    pub(super) time: Duration,
     pub(super) failed: Option<FailedTest>,
 }
 
@@ -31,15 +31,15 @@ pub(super) enum Kind {
 }
 
 /// A test of any kind, as other programs get it.
-struct Case<'a> {
+pub(super) struct Case<'a> {
     kind: Kind,
-    file: &'a str,
-    name: &'a str,
-    line: u32,
+    pub(super) file: &'a str,
+    pub(super) name: &'a str,
+    pub(super) line: u32,
     mode: &'static str,
-    seconds: f64,
+    pub(super) time: Duration,
     /// The line that failed, if there is one, and why.
-    failure: Option<(Option<u32>, &'a str)>,
+    pub(super) failure: Option<(Option<u32>, &'a str)>,
 }
 
 /// Collects what is to be reported.
@@ -56,16 +56,9 @@ pub(super) struct Report {
 
 impl Report {
     pub(super) fn open(json: bool, junit: Option<&Path>) -> Result<Report, Failed> {
-        let junit = junit.map(Target::create).transpose()?;
         Ok(Report {
             json: json.then(Standard::new),
-            junit: junit.map(|target| Junit {
-                target,
-                cases: String::new(),
-                tests: 0,
-                failures: 0,
-                skipped: 0,
-            }),
+            junit: junit.map(Junit::create).transpose()?,
             passed: 0,
             failed: 0,
             broken: 0,
@@ -91,7 +84,7 @@ impl Report {
             name: tested.name,
             line: tested.line,
             mode: tested.mode,
-            seconds: tested.seconds,
+            time: tested.time,
             failure: tested
                 .failed
                 .as_ref()
@@ -116,7 +109,7 @@ impl Report {
             name,
             line: 1,
             mode: Hardened::NAME,
-            seconds: since.elapsed().as_secs_f64(),
+            time: since.elapsed(),
             failure: (code != Code::Done).then_some((None, said.trim_end())),
         })?;
         Ok(code)
@@ -139,7 +132,7 @@ impl Report {
     pub(super) fn broken(&mut self, file: &Path, failed: &Failed) {
         self.broken += 1;
         if let Some(junit) = &mut self.junit {
-            junit.broken(&file.display().to_string(), &failed.text);
+            junit.broken(file, &failed.text);
         }
     }
 
@@ -152,7 +145,7 @@ impl Report {
         if let Some(mut out) = self.json {
             out.flush()?;
         }
-        self.junit.map_or(Ok(()), |junit| junit.finish(self.broken))
+        self.junit.map_or(Ok(()), Junit::finish)
     }
 
     /// A filter that has matched nothing is an error.
@@ -236,96 +229,4 @@ fn object(case: &Case) -> serde_json::Value {
         Kind::Listing => object["kind"] = "listing".into(),
     }
     object
-}
-
-/// A report that build servers read.
-struct Junit {
-    target: Target,
-    cases: String,
-    tests: usize,
-    failures: usize,
-    skipped: usize,
-}
-
-impl Junit {
-    fn case(&mut self, case: &Case) {
-        self.tests += 1;
-        let file = escape(case.file);
-        // Writing to a String cannot fail.
-        let _ = write!(
-            self.cases,
-            "    <testcase classname=\"{file}\" name=\"{}\" file=\"{file}\" line=\"{}\" time=\"{:.6}\"",
-            escape(case.name),
-            case.line,
-            case.seconds
-        );
-        let Some((line, text)) = case.failure else {
-            self.cases.push_str("/>\n");
-            return;
-        };
-        self.failures += 1;
-        let first = text.lines().next().unwrap_or("");
-        let place = line
-            .map(|line| format!("{file}:{line}: "))
-            .unwrap_or_default();
-        let _ = writeln!(
-            self.cases,
-            ">\n      <failure message=\"{}\">{place}{}</failure>\n    </testcase>",
-            escape(first),
-            escape(text)
-        );
-    }
-
-    fn skip(&mut self, file: &Path) {
-        self.skipped += 1;
-        let _ = writeln!(
-            self.cases,
-            "    <testcase classname=\"{0}\" name=\"{0}\">\n      <skipped message=\"`pasc test --all` checks it\"/>\n    </testcase>",
-            escape(&file.to_string_lossy())
-        );
-    }
-
-    fn broken(&mut self, file: &str, text: &str) {
-        let _ = writeln!(
-            self.cases,
-            "    <testcase classname=\"{0}\" name=\"{0}\">\n      <error message=\"{1}\"/>\n    \
-             </testcase>",
-            escape(file),
-            escape(text)
-        );
-    }
-
-    fn finish(mut self, errors: usize) -> Result<(), Failed> {
-        let tests = self.tests + errors + self.skipped;
-        let failed = self.failures;
-        let mut counts = format!("tests=\"{tests}\" failures=\"{failed}\" errors=\"{errors}\"");
-        if self.skipped > 0 {
-            counts += &format!(" skipped=\"{}\"", self.skipped);
-        }
-        let text = format!(
-            "<?xml version=\"1.0\" encoding=\"UTF-8\"?>\n<testsuites {counts}>\n  <testsuite \
-             name=\"pasc\" {counts}>\n{}  </testsuite>\n</testsuites>\n",
-            self.cases
-        );
-        self.target.write(text.as_bytes())?;
-        self.target.finish()
-    }
-}
-
-/// Text as XML has it; characters that XML cannot hold become `?`.
-fn escape(text: &str) -> String {
-    let mut out = String::with_capacity(text.len());
-    for c in text.chars() {
-        match c {
-            '&' => out.push_str("&amp;"),
-            '<' => out.push_str("&lt;"),
-            '>' => out.push_str("&gt;"),
-            '"' => out.push_str("&quot;"),
-            '\n' => out.push_str("&#10;"),
-            '\t' => out.push(c),
-            c if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') => out.push('?'),
-            c => out.push(c),
-        }
-    }
-    out
 }

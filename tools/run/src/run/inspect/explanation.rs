@@ -1,11 +1,11 @@
 //! Explains one input: which handler ran, its source lines, what it changed and what it sent.
 
 use super::MAX_LINES;
-use crate::process::{Process, ended};
 use crate::run::input::PresentInput;
 use crate::{debug, message, state};
 use pasc_console::exit::Failed;
 use pasc_host::timers::Timers;
+use pasc_job::machine::{Process, ended};
 use pasc_job::schedule::Schedule;
 use pasc_traces::literal::{error_text, literal, text};
 use pasc_traces::spelling::times;

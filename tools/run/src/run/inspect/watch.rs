@@ -6,9 +6,9 @@
 
 use super::path;
 use crate::load::WATCH;
-use crate::process::{Process, ended};
 use crate::state::{self, Change, TIMER};
 use pasc_console::exit::Failed;
+use pasc_job::machine::{Process, ended};
 use pasc_traces::brief;
 use pasc_traces::literal::{literal, readable};
 use pasc_vm::extension::observer::{self, Shown};
