@@ -47,7 +47,7 @@ fn watch() -> io::Result<()> {
 }
 
 /// Takes the checksums of the pages that the system has loaded since.
-pub fn add_new() -> Result<(), Failed> {
+pub(crate) fn add_new() -> Result<(), Failed> {
     let added = CHECKER.get().map_or(Ok(()), Checker::add_new);
     added.map_err(failure)
 }

@@ -13,9 +13,9 @@ const MAX_SHOWN: u64 = 10;
 pub struct Policy {
     /// Whether the first doubt that is not allowed fails the run.
     pub is_strict: bool,
-    pub allowed: Vec<Cause>,
+    pub(crate) allowed: Vec<Cause>,
     /// Whether advice names the keys of a job file instead of options.
-    pub names_keys: bool,
+    pub(crate) names_keys: bool,
 }
 
 impl Policy {

@@ -132,7 +132,7 @@ impl<'p> Process<'p> {
     }
 
     /// A sentence for each repair since the last call.
-    pub fn take_repairs(&mut self) -> Vec<String> {
+    pub(crate) fn take_repairs(&mut self) -> Vec<String> {
         let found = self.vm.take_damage().into_iter();
         let repairs = found.filter_map(|damage| {
             let (copy, word, bit) = (['A', 'B'][damage.copy?], damage.word, damage.bit);

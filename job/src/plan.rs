@@ -54,7 +54,7 @@ pub struct Plan {
 
 pub struct ResultFile {
     pub path: PathBuf,
-    pub printing: Printing,
+    pub(crate) printing: Printing,
     /// If its name has the number of the run: its name in the next run.
     pub(crate) successor: Option<PathBuf>,
 }

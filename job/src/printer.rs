@@ -18,13 +18,13 @@ pub struct Printing {
     pub format: Format,
     /// The types of the messages to print; all if it is empty.
     pub only: Vec<String>,
-    pub looks: Looks,
-    pub keeps_formulas: bool,
-    pub has_checksums: bool,
+    pub(crate) looks: Looks,
+    pub(crate) keeps_formulas: bool,
+    pub(crate) has_checksums: bool,
 }
 
 impl Printing {
-    pub fn stamper(&self) -> Option<Stamper> {
+    pub(crate) fn stamper(&self) -> Option<Stamper> {
         self.has_checksums
             .then(|| Stamper::new(self.format == Format::Csv))
     }
@@ -112,12 +112,12 @@ impl<'a> Printer<'a> {
         Ok(printer)
     }
 
-    pub fn takes(&self, frame: &Frame) -> bool {
+    pub(crate) fn takes(&self, frame: &Frame) -> bool {
         self.only.is_empty() || self.only.contains(&frame.fingerprint)
     }
 
     /// Whether this is CSV without even a header, because no message has told its columns.
-    pub fn lacks_header(&self) -> bool {
+    pub(crate) fn lacks_header(&self) -> bool {
         self.is_csv() && self.columns.is_none()
     }
 

@@ -218,7 +218,7 @@ pub struct Span {
 
 impl Span {
     /// A span from byte offsets, which [`MAX_SOURCE_BYTES`] keeps within 32 bits.
-    pub fn new(start: usize, end: usize) -> Self {
+    pub(crate) fn new(start: usize, end: usize) -> Self {
         debug_assert!(start <= end && end <= u32::MAX as usize);
         Span {
             start: start as u32,
@@ -239,7 +239,7 @@ impl Span {
     }
 
     /// The shortest span that holds both.
-    pub fn to(self, other: Span) -> Span {
+    pub(crate) fn to(self, other: Span) -> Span {
         Span {
             start: self.start.min(other.start),
             end: self.end.max(other.end),

@@ -72,12 +72,3 @@ pub mod record {
         stream,
     };
 }
-
-/// The dispatcher of this build: `threaded`, or `match` where tail calls are not known to become jumps.
-pub const DISPATCH: &str = if cfg!(pasc_threaded) {
-    "threaded"
-} else if cfg!(pasc_probe) {
-    "stepped"
-} else {
-    "match"
-};

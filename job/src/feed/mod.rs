@@ -349,7 +349,7 @@ impl<'a> Feed<'a> {
     }
 
     /// The parser of the last record.
-    pub fn parser(&self) -> Option<&Parser<'a>> {
+    pub(crate) fn parser(&self) -> Option<&Parser<'a>> {
         self.parsers[self.last.source as usize].as_ref()
     }
 

@@ -288,7 +288,7 @@ impl JobFile {
         !self.outputs.is_empty() || self.state.is_some()
     }
 
-    pub fn folder(&self) -> &Path {
+    pub(crate) fn folder(&self) -> &Path {
         self.path.parent().unwrap_or(Path::new(""))
     }
 

@@ -125,10 +125,10 @@ pub struct InputArgs {
 pub struct HistoryArgs {
     /// Every run reads this table, so the state does not remember it
     #[arg(long)]
-    pub repeats: bool,
+    pub(crate) repeats: bool,
     /// Each new export has the same name
     #[arg(long)]
-    pub reuses_name: bool,
+    pub(crate) reuses_name: bool,
 }
 
 impl ProtectionArgs {

@@ -28,7 +28,7 @@ pub enum Format {
 
 impl Format {
     /// The format of a result, which holds one type of message.
-    pub fn of_name(file: &Path) -> Option<Format> {
+    pub(crate) fn of_name(file: &Path) -> Option<Format> {
         match file.extension()?.to_ascii_lowercase().to_str()? {
             "csv" => Some(Format::Csv),
             "jsonl" | "ndjson" => Some(Format::Bodies),
@@ -70,7 +70,7 @@ pub struct PrintArgs {
 
 // The keys of an `[output]` table, besides `file`.
 #[derive(Args, Clone, PartialEq)]
-pub struct OutputArgs {
+pub(crate) struct OutputArgs {
     #[arg(long, value_enum)]
     pub format: Option<Format>,
     #[command(flatten)]

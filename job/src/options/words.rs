@@ -70,7 +70,7 @@ pub fn find<'c>(command: &'c Command, name: &str) -> Option<&'c clap::Arg> {
     })
 }
 
-pub fn is_switch(option: &clap::Arg) -> bool {
+pub(crate) fn is_switch(option: &clap::Arg) -> bool {
     matches!(option.get_action(), ArgAction::SetTrue)
 }
 
@@ -105,7 +105,7 @@ pub fn missing(lower: &[String], upper: &[String]) -> Vec<String> {
 }
 
 /// Combines sources of options. A later one replaces only its own settings, because a run that silently lost the others could be wrong.
-pub fn layered(layers: &[&[String]]) -> Vec<String> {
+pub(crate) fn layered(layers: &[&[String]]) -> Vec<String> {
     layers.iter().fold(Vec::new(), |lower, upper| {
         [&missing(&lower, upper), *upper].concat()
     })

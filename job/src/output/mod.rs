@@ -17,10 +17,10 @@ use plan::{Member, Pen, Plan, quote};
 
 /// How the values in results are written.
 #[derive(Clone, Default, Debug)]
-pub struct Looks {
+pub(crate) struct Looks {
     pub durations: Durations,
     /// Whether to use [`Style::People`].
-    pub is_for_people: bool,
+    pub(crate) is_for_people: bool,
     /// Pads decimals and floats to this many digits after the point, and never rounds. Each entry is for all fields, or for one
     /// that is named as `net` or `Invoice.net`.
     pub places: Vec<(Option<String>, u32)>,
@@ -28,7 +28,7 @@ pub struct Looks {
 
 impl Looks {
     /// The style, which has no places.
-    pub fn style(&self) -> Style {
+    pub(crate) fn style(&self) -> Style {
         if self.is_for_people {
             Style::People(self.durations)
         } else {
@@ -51,13 +51,13 @@ pub enum Lines {
 }
 
 /// Writes the messages of one type.
-pub struct MessageWriter<'p> {
+pub(crate) struct MessageWriter<'p> {
     types: &'p TypeTable,
     looks: Looks,
     layout: Layout,
     scratch: String,
     /// Whether a message has had a `Date` that does not exist.
-    pub has_invalid_date: bool,
+    pub(crate) has_invalid_date: bool,
 }
 
 enum Layout {
@@ -72,7 +72,7 @@ enum Layout {
 }
 
 impl<'p> MessageWriter<'p> {
-    pub fn new(types: &'p TypeTable, record: TypeId, lines: Lines, looks: &Looks) -> Self {
+    pub(crate) fn new(types: &'p TypeTable, record: TypeId, lines: Lines, looks: &Looks) -> Self {
         let (style, places) = (looks.style(), Places::new(&looks.places));
         let mut looks = looks.clone();
         let layout = match lines {
@@ -105,7 +105,7 @@ impl<'p> MessageWriter<'p> {
     }
 
     /// Appends a line. Returns `None`, and appends nothing, if the body is no value of the type.
-    pub fn push(&mut self, frame: &Frame, out: &mut Vec<u8>) -> Option<()> {
+    pub(crate) fn push(&mut self, frame: &Frame, out: &mut Vec<u8>) -> Option<()> {
         let start = out.len();
         let mut pen = Pen {
             style: match self.layout {
@@ -128,7 +128,7 @@ impl<'p> MessageWriter<'p> {
     }
 
     /// The cells that got a `'` in front, so that a spreadsheet does not run them.
-    pub fn escaped_cells(&self) -> u64 {
+    pub(crate) fn escaped_cells(&self) -> u64 {
         match &self.layout {
             Layout::Csv(rows, _) => rows.escaped,
             _ => 0,

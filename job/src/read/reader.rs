@@ -27,7 +27,7 @@ impl<'p> Reader<'p> {
     }
 
     /// Opens a trace whose records go to these processes, at least one; `-` is the standard input.
-    pub fn open_for(path: &Path, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
+    pub(crate) fn open_for(path: &Path, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
         Reader::open_files(Files::new([path.to_owned()], Options::default()), processes)
     }
 
@@ -51,7 +51,7 @@ impl<'p> Reader<'p> {
     }
 
     /// For its advice and remarks.
-    pub fn parser(&self) -> &Parser<'p> {
+    pub(crate) fn parser(&self) -> &Parser<'p> {
         &self.parsers[0]
     }
 
@@ -65,11 +65,6 @@ impl<'p> Reader<'p> {
         self.parser().place()
     }
 
-    /// Whether the next record may have to be waited for.
-    pub fn may_wait(&self) -> bool {
-        self.parser().may_wait()
-    }
-
     /// The records read so far.
     pub fn records(&self) -> u64 {
         self.parser().records()
@@ -81,7 +76,7 @@ impl<'p> Reader<'p> {
     }
 
     /// The next record and the number of its process; `None` at the end.
-    pub fn read_for(&mut self) -> Result<Option<(usize, Record)>, Problem> {
+    pub(crate) fn read_for(&mut self) -> Result<Option<(usize, Record)>, Problem> {
         loop {
             let step = match self.parsers.each_mut().map(Parser::step) {
                 [first, second] if first == second => first,

@@ -128,7 +128,7 @@ pub struct Schedule<'a> {
 }
 
 impl<'a> Schedule<'a> {
-    pub fn new(plan: &'a Plan, feed: Feed<'a>) -> Schedule<'a> {
+    pub(crate) fn new(plan: &'a Plan, feed: Feed<'a>) -> Schedule<'a> {
         let has_times = plan.reading.has_times();
         let members = plan.processes().into_iter();
         let mut members = Vec::from_iter(members.map(|whose| Member::new(whose, has_times)));

@@ -77,7 +77,7 @@ impl<'a> World<'a> {
     }
 
     /// The schedule of each side. In `plain` mode, both are the same.
-    pub fn schedules(&self) -> [&Schedule<'a>; 2] {
+    pub(crate) fn schedules(&self) -> [&Schedule<'a>; 2] {
         self.first_and_last().map(|side| &side.schedule)
     }
 

@@ -29,7 +29,7 @@ impl Code {
     }
 
     /// Whether it reports an unknown name.
-    pub fn is_about_names(&self) -> bool {
+    pub(crate) fn is_about_names(&self) -> bool {
         [
             &UNKNOWN_NAME,
             &UNKNOWN_TYPE,

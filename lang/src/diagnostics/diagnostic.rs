@@ -36,7 +36,7 @@ pub struct Diagnostic {
 
 impl Diagnostic {
     /// A diagnostic without labels and hint.
-    pub fn new(code: &'static Code, span: Span, message: impl Into<String>) -> Self {
+    pub(crate) fn new(code: &'static Code, span: Span, message: impl Into<String>) -> Self {
         Diagnostic {
             code,
             message: message.into(),
@@ -60,13 +60,13 @@ impl Diagnostic {
 
     /// Sets the hint.
     #[must_use]
-    pub fn hint(self, text: impl Into<String>) -> Self {
+    pub(crate) fn hint(self, text: impl Into<String>) -> Self {
         self.advise(Hint::new(text, None))
     }
 
     /// Sets the hint if there is one to set.
     #[must_use]
-    pub fn maybe_hint(self, text: Option<String>) -> Self {
+    pub(crate) fn maybe_hint(self, text: Option<String>) -> Self {
         self.advise(text.map(Hint::from))
     }
 

@@ -41,7 +41,7 @@ pub struct Saved {
 
 impl Archive {
     /// Reads a file once from end to end, or opens the files of a directory.
-    pub fn open(plan: &Plan, path: &Path) -> Result<Archive, Failed> {
+    pub(crate) fn open(plan: &Plan, path: &Path) -> Result<Archive, Failed> {
         let mut archive = Archive::open_at(plan, &ThisMachine::default().locate(path), false)?;
         // A directory has no date of its own.
         if let Ok(changed) = path.join(MARK).metadata().and_then(|it| it.modified()) {
@@ -49,11 +49,6 @@ impl Archive {
             archive.parts[0].part.taken = age.as_secs();
         }
         Ok(archive)
-    }
-
-    /// Like [`Archive::open`], but keeps what comes before any damage. The gaps say what is lost.
-    pub fn salvage(plan: &Plan, path: &Path) -> Result<Archive, Failed> {
-        Archive::open_at(plan, &ThisMachine::default().locate(path), true)
     }
 
     pub(crate) fn open_at(plan: &Plan, place: &Place, salvages: bool) -> Result<Archive, Failed> {

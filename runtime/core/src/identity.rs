@@ -131,7 +131,7 @@ pub(crate) struct Twin {
 
 /// What a node has on disk when it gets its identity.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum DiskState {
+pub(crate) enum DiskState {
     NoDisk,
     EmptyDirectory,
     Data,
@@ -139,7 +139,7 @@ pub enum DiskState {
 
 impl Identity {
     /// A node without a disk would forget its token, so it is no founder.
-    pub fn new(cluster: &str, node: &str, disk: DiskState, random: u64) -> Identity {
+    pub(crate) fn new(cluster: &str, node: &str, disk: DiskState, random: u64) -> Identity {
         let token = format!("{random:016x}");
         let founder = (disk != DiskState::NoDisk).then(|| (token.clone(), node.to_owned()));
         Identity {
@@ -192,7 +192,7 @@ impl Identity {
     }
 
     /// The identity of a node that returns to this cluster with old state. Its new token makes it no founder.
-    pub fn rejoining(&self, node: &str, random: u64) -> Option<Identity> {
+    pub(crate) fn rejoining(&self, node: &str, random: u64) -> Option<Identity> {
         self.settled.then(|| Identity {
             node: node.to_owned(),
             token: format!("{random:016x}"),
@@ -215,13 +215,13 @@ impl Identity {
 
     /// Whether this directory is as old as the cluster's identity. If so, it holds every vote that this node has ever cast in the
     /// cluster: a node that loses its disk draws a new token, and is then no founder.
-    pub fn is_founder(&self) -> bool {
+    pub(crate) fn is_founder(&self) -> bool {
         let own = self.founders.iter().filter(|(_, node)| *node == self.node);
         self.settled && !self.inherited && own.map(|(token, _)| token).eq([&self.token])
     }
 
     /// Whether the processes may start the cluster with a majority. After a restore, only nodes with the data may.
-    pub fn may_found(&self, bootstraps: bool) -> bool {
+    pub(crate) fn may_found(&self, bootstraps: bool) -> bool {
         self.is_founder() && (self.is_restored || bootstraps && self.backup.is_none())
     }
 
@@ -248,7 +248,7 @@ impl Identity {
             .unwrap_or("another address")
     }
 
-    pub fn has_met(&self, node: &str) -> bool {
+    pub(crate) fn has_met(&self, node: &str) -> bool {
         self.met.contains_key(node)
     }
 
@@ -411,7 +411,7 @@ impl Identity {
     }
 
     /// Merges in what another node knows. That node must have passed [`Identity::check`].
-    pub fn meet(&mut self, other: &Identity) {
+    pub(crate) fn meet(&mut self, other: &Identity) {
         if other.is_continued() && !self.is_continued() {
             self.met.clear();
             self.founders.retain(|(token, _)| *token == self.token);
@@ -444,7 +444,7 @@ impl Identity {
     }
 
     /// How many of these nodes have contributed a token.
-    pub fn count_founders(&self, nodes: &[String]) -> usize {
+    pub(crate) fn count_founders(&self, nodes: &[String]) -> usize {
         let is_founder = |node: &&String| self.founders.iter().any(|(_, name)| name == *node);
         nodes.iter().filter(is_founder).count()
     }

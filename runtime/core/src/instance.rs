@@ -21,7 +21,7 @@ pub enum Instance {
 
 impl Instance {
     /// For a machine that has just started or recovered.
-    pub fn new(mut machine: Machine, origin: &Origin) -> Result<Instance, Error> {
+    pub(crate) fn new(mut machine: Machine, origin: &Origin) -> Result<Instance, Error> {
         if !is_replicated(&origin.program) {
             return Ok(Instance::Ordinary(Hosted::new(machine)?));
         }
@@ -104,7 +104,7 @@ impl Instance {
         }
     }
 
-    pub fn into_machine(self) -> Machine {
+    pub(crate) fn into_machine(self) -> Machine {
         match self {
             Instance::Ordinary(hosted) => hosted.into_machine(),
             Instance::Replica { machine, .. } => machine,
@@ -112,7 +112,7 @@ impl Instance {
     }
 
     /// Returns the memory that an unusually large record has taken.
-    pub fn shrink_buffers(&mut self, max_bytes: usize) {
+    pub(crate) fn shrink_buffers(&mut self, max_bytes: usize) {
         self.machine().shrink_buffers(max_bytes);
         if let Instance::Replica { replica, .. } = self {
             replica.shrink_buffers(max_bytes);
@@ -122,7 +122,7 @@ impl Instance {
 
 /// The timers that the node fires. A replica has none.
 impl Instance {
-    pub fn timers(&self) -> Option<&Timers> {
+    pub(crate) fn timers(&self) -> Option<&Timers> {
         match self {
             Instance::Ordinary(hosted) => Some(hosted.timers()),
             Instance::Replica { .. } => None,
@@ -134,7 +134,7 @@ impl Instance {
     }
 
     /// Removes a timer that is due, and returns the input that fires it.
-    pub fn take_due_timer(&mut self, now: u64) -> Option<Vec<u8>> {
+    pub(crate) fn take_due_timer(&mut self, now: u64) -> Option<Vec<u8>> {
         match self {
             Instance::Ordinary(hosted) => hosted.due(now),
             Instance::Replica { .. } => None,
@@ -145,7 +145,7 @@ impl Instance {
 /// These do nothing for an ordinary process.
 impl Instance {
     /// Tells a replica how much room it has, by two estimates.
-    pub fn allow(&mut self, estimates: [Option<Allowance>; 2]) {
+    pub(crate) fn allow(&mut self, estimates: [Option<Allowance>; 2]) {
         if let Instance::Replica { replica, .. } = self {
             replica.allow(estimates);
         }

@@ -107,7 +107,7 @@ impl Hash for Membership {
 }
 
 impl Membership {
-    pub fn new(
+    pub(crate) fn new(
         identity: Guarded<Identity>,
         settings: &Settings,
         notes: Option<Arc<Notes>>,
@@ -441,7 +441,7 @@ impl Membership {
     }
 
     /// Whether the processes may start the cluster with a majority. True at most once, when the identity is settled.
-    pub fn take_founding(&mut self) -> Result<bool, Damaged> {
+    pub(crate) fn take_founding(&mut self) -> Result<bool, Damaged> {
         let identity = self.identity.get()?;
         if identity.id().is_none() || std::mem::replace(&mut self.is_announced, true) {
             return Ok(false);

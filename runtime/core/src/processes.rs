@@ -56,7 +56,7 @@ impl Process {
         &self.address
     }
 
-    pub fn durability(&self) -> Result<Durability, Damaged> {
+    pub(crate) fn durability(&self) -> Result<Durability, Damaged> {
         self.durability.get().copied()
     }
 
@@ -64,7 +64,7 @@ impl Process {
         &self.program
     }
 
-    pub fn control(&self) -> &Control {
+    pub(crate) fn control(&self) -> &Control {
         &self.control
     }
 }
@@ -98,7 +98,7 @@ impl Hash for Processes {
 
 impl Processes {
     /// Takes over the processes of these residents, and queues the inputs that they get at a start.
-    pub fn new(
+    pub(crate) fn new(
         hosted: Vec<Instance>,
         residents: &[Resident],
         system: &Arc<dyn System>,
@@ -178,7 +178,7 @@ impl Processes {
         self.all.iter()
     }
 
-    pub fn enqueue(&mut self, process: usize, frame: Vec<u8>, closes: Option<u64>) {
+    pub(crate) fn enqueue(&mut self, process: usize, frame: Vec<u8>, closes: Option<u64>) {
         self.queue.push_back(Input {
             process,
             frame,
@@ -186,11 +186,11 @@ impl Processes {
         });
     }
 
-    pub fn dequeue(&mut self) -> Option<Input> {
+    pub(crate) fn dequeue(&mut self) -> Option<Input> {
         self.queue.pop_front()
     }
 
-    pub fn count_queued(&self) -> usize {
+    pub(crate) fn count_queued(&self) -> usize {
         self.queue.len()
     }
 
@@ -243,13 +243,17 @@ impl Processes {
     }
 
     /// Why [`Processes::run`] has just returned `false`.
-    pub fn take_rejection(&mut self) -> Option<End> {
+    pub(crate) fn take_rejection(&mut self) -> Option<End> {
         self.rejection.take()
     }
 
     /// Counts an output and checks its number, so that none gets lost. Returns that number, or `None` for a timer
     /// command, which needs no delivery.
-    pub fn count_output(&mut self, process: usize, frame: &[u8]) -> Result<Option<u64>, Halt> {
+    pub(crate) fn count_output(
+        &mut self,
+        process: usize,
+        frame: &[u8],
+    ) -> Result<Option<u64>, Halt> {
         let process = &mut self.all[process];
         process.outputs += 1;
         if Timers::is_order(frame) {
@@ -295,12 +299,12 @@ impl Processes {
     }
 
     /// Removes a timer that is due, and returns the input that fires it.
-    pub fn take_due_timer(&mut self, process: usize, now: u64) -> Option<Vec<u8>> {
+    pub(crate) fn take_due_timer(&mut self, process: usize, now: u64) -> Option<Vec<u8>> {
         self.all[process].hosted.take_due_timer(now)
     }
 
     /// Checks all timers, and returns how many there are.
-    pub fn audit_timers(&self) -> Result<usize, Damaged> {
+    pub(crate) fn audit_timers(&self) -> Result<usize, Damaged> {
         let audit = |process: &Process| process.hosted.timers().map_or(Ok(0), Timers::audit);
         self.iter().map(audit).sum()
     }

@@ -68,7 +68,7 @@ impl Resident {
     }
 
     /// Whether it keeps nothing, or can do without.
-    pub fn may_forget(&self) -> bool {
+    pub(crate) fn may_forget(&self) -> bool {
         self.anew || self.durability == Durability::None
     }
 }

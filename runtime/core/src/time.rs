@@ -36,7 +36,7 @@ struct Setting {
 }
 
 impl Clock {
-    pub fn new(
+    pub(crate) fn new(
         system: &Arc<dyn System>,
         anchor: Option<&Anchor>,
         saved: u64,
@@ -107,7 +107,7 @@ impl Clock {
     }
 
     /// Nudges elapsed time towards wall time, if a program may be using it as the date. Called once a second.
-    pub fn slew(&mut self) -> Result<(), Damaged> {
+    pub(crate) fn slew(&mut self) -> Result<(), Damaged> {
         let correction = self.measure().clamp(-SLEW, SLEW);
         self.setting.change(|setting| {
             if setting.follows_wall {

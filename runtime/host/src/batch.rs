@@ -187,7 +187,7 @@ impl<'b> Sealed<'b> {
     }
 
     /// A batch after this number that begins anywhere in these bytes.
-    pub fn find(bytes: &'b [u8], after: u64) -> Option<Sealed<'b>> {
+    pub(crate) fn find(bytes: &'b [u8], after: u64) -> Option<Sealed<'b>> {
         let mut starts = memchr::memmem::find_iter(bytes, &MAGIC).filter(|start| {
             let number = word(bytes, start + 8).unwrap_or(0);
             (1..MAX_DAMAGED).contains(&number.wrapping_sub(after))

@@ -89,7 +89,7 @@ impl Segment {
     }
 
     /// The batches that count.
-    pub fn batches(&self) -> impl Iterator<Item = Sealed<'_>> {
+    pub(crate) fn batches(&self) -> impl Iterator<Item = Sealed<'_>> {
         let mut rest = &self.bytes[self.batches.clone()];
         std::iter::from_fn(move || {
             let batch = Sealed::parse(rest)?;

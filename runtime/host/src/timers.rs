@@ -169,7 +169,7 @@ impl Timers {
 
     /// Finds the pending order for the same timer and key as the given one. Searches in the order of the deadlines, because
     /// a trace usually fires the timer that is due next.
-    pub fn same_timer(&self, bytes: &[u8]) -> Option<&[u8]> {
+    pub(crate) fn same_timer(&self, bytes: &[u8]) -> Option<&[u8]> {
         let (order, key) = Order::parse(bytes).ok()?;
         let is_same = |bytes: &&[u8]| {
             Order::parse(bytes)

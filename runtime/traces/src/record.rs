@@ -63,7 +63,7 @@ impl Record {
     }
 
     /// The record, unless it is intact and its time is none; the error is a sentence.
-    pub fn in_time(self) -> Result<Record, String> {
+    pub(crate) fn in_time(self) -> Result<Record, String> {
         if self.time > MAX_TIME && self.is_intact() {
             return Err(format!(
                 "the time {} is too large; the maximum is {MAX_TIME} microseconds",

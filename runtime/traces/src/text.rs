@@ -23,7 +23,7 @@ impl Encoding {
 
     /// The encoding of a text that starts with these bytes; `None` for UTF-32. Without a byte order mark, the zero
     /// bytes of two ASCII characters reveal UTF-16.
-    pub fn of(first: &[u8]) -> Option<Encoding> {
+    pub(crate) fn of(first: &[u8]) -> Option<Encoding> {
         match first {
             [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => None,
             [0xff, 0xfe, ..] | [1..0x80, 0, 1..0x80, 0, ..] => Some(Encoding::Utf16Le),

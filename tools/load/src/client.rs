@@ -95,7 +95,7 @@ impl Client {
     }
 
     /// How many answers have to come.
-    pub fn waiting(&self) -> usize {
+    pub(crate) fn waiting(&self) -> usize {
         self.asked.len()
     }
 
@@ -153,7 +153,7 @@ impl Client {
 
     /// Checks the answer that some bytes begin with. Returns its length, or `None` if more has to come. The error says
     /// what is wrong with it.
-    pub fn hear(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
+    pub(crate) fn hear(&mut self, bytes: &[u8]) -> Result<Option<usize>, String> {
         let Some((request, key)) = self.asked.front().copied() else {
             return Err(format!("nobody asked for {}", shown(bytes)));
         };

@@ -128,7 +128,7 @@ impl Talk {
     }
 
     /// The connection and its client, for somebody else to go on with.
-    pub fn into_parts(self) -> Option<(TcpStream, Client)> {
+    pub(crate) fn into_parts(self) -> Option<(TcpStream, Client)> {
         Some((self.stream?, self.client))
     }
 }

@@ -69,7 +69,7 @@ impl Coverage {
     }
 
     /// The report as a tracefile of lcov.
-    pub fn lcov(&self) -> String {
+    pub(crate) fn lcov(&self) -> String {
         let mut out = String::new();
         for (name, lines) in &self.0 {
             out += &format!("SF:{name}\n");

@@ -41,7 +41,7 @@ impl Imports {
     }
 
     /// The canonical paths of a file and of all those that it uses, directly or not.
-    pub fn reached_from(&self, file: &Path) -> BTreeSet<&Path> {
+    pub(crate) fn reached_from(&self, file: &Path) -> BTreeSet<&Path> {
         let start = self.0.get_key_value(&canonical(file));
         let mut wanted = Vec::from_iter(start.map(|(path, _)| path));
         let mut reached = BTreeSet::new();
@@ -54,7 +54,7 @@ impl Imports {
     }
 
     /// The files that are certainly programs: those that are named as main files, and those that test files test.
-    pub fn programs(&self) -> BTreeSet<&Path> {
+    pub(crate) fn programs(&self) -> BTreeSet<&Path> {
         let programs = self
             .0
             .iter()
@@ -113,7 +113,7 @@ impl Imports {
 }
 
 /// Those of the files that are programs, and not modules of a program among them or nearby.
-pub fn programs_among(files: &[PathBuf]) -> Vec<PathBuf> {
+pub(crate) fn programs_among(files: &[PathBuf]) -> Vec<PathBuf> {
     let given: BTreeSet<PathBuf> = files.iter().map(|file| canonical(file)).collect();
     let all: Vec<PathBuf> = neighbours(&given).chain(files.iter().cloned()).collect();
     let imports = Imports::read(&all);

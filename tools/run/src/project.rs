@@ -26,7 +26,7 @@ pub fn folder(folder: &Path) -> &Path {
 }
 
 /// The test files that use a file directly: those beside it, and those in the folder `tests` beside it.
-pub fn test_files(program: &Path) -> Vec<PathBuf> {
+pub(crate) fn test_files(program: &Path) -> Vec<PathBuf> {
     let (Some(folder), Ok(program)) = (program.parent(), program.canonicalize()) else {
         return Vec::new();
     };
@@ -37,7 +37,7 @@ pub fn test_files(program: &Path) -> Vec<PathBuf> {
 }
 
 /// The files, each followed by its test files. No test file is added twice, or if it is among the files already.
-pub fn with_test_files(files: Vec<PathBuf>) -> Vec<PathBuf> {
+pub(crate) fn with_test_files(files: Vec<PathBuf>) -> Vec<PathBuf> {
     let canonical = files.iter().filter_map(|file| file.canonicalize().ok());
     let mut known: BTreeSet<PathBuf> = canonical.collect();
     let mut all = Vec::new();
@@ -63,7 +63,7 @@ pub fn with_modules(mut files: Vec<PathBuf>) -> Vec<PathBuf> {
 }
 
 /// The program whose tests a file holds: the first file that a test file uses, or else the file itself.
-pub fn tested_program(path: &Path, source: &SourceFile) -> PathBuf {
+pub(crate) fn tested_program(path: &Path, source: &SourceFile) -> PathBuf {
     let used = source.is_test_file().then(|| used_files("", &source.text));
     match used.as_ref().and_then(|used| used.first()) {
         Some(first) => path.with_file_name(first),
@@ -109,7 +109,11 @@ impl Shown {
 
 /// Removes the warnings about unused declarations in files that another program uses too, because that program may
 /// need them. `source` is the file at `path`, which may itself be a module of that program.
-pub fn drop_unused_in_shared(path: &Path, source: &SourceFile, diagnostics: &mut Vec<Diagnostic>) {
+pub(crate) fn drop_unused_in_shared(
+    path: &Path,
+    source: &SourceFile,
+    diagnostics: &mut Vec<Diagnostic>,
+) {
     let is_unused = |found: &Diagnostic| found.code == &codes::UNUSED_DECLARATION;
     if !diagnostics.iter().any(is_unused) {
         return;

@@ -29,7 +29,7 @@ pub type Sent = (usize, usize, Vec<u8>);
 impl<'c> Live<'c> {
     /// The clients of a cluster. They never run out of operations. What they ask is new to processes that served
     /// others at an earlier time, in microseconds since the epoch.
-    pub fn new(cluster: &'c Cluster, now: u64) -> Live<'c> {
+    pub(crate) fn new(cluster: &'c Cluster, now: u64) -> Live<'c> {
         let count = cluster.clients();
         let keys = cluster.config.clients.as_ref().map_or(1, |of| of.keys);
         let first_key = ((now / 1_000_000) as u32).wrapping_mul(keys) % (1 << 31);
@@ -49,12 +49,12 @@ impl<'c> Live<'c> {
     }
 
     /// Whether a client has nothing to do.
-    pub fn has_free(&self) -> bool {
+    pub(crate) fn has_free(&self) -> bool {
         !self.free.is_empty()
     }
 
     /// Whether no client waits for an answer.
-    pub fn is_idle(&self) -> bool {
+    pub(crate) fn is_idle(&self) -> bool {
         self.free.len() == self.clients.len()
     }
 

@@ -80,7 +80,7 @@ pub enum Sort {
 pub(crate) const HOST_INPUT: &str = "gets";
 
 /// The most entries that a log keeps.
-pub const MOST_ENTRIES: usize = 4_000_000;
+pub(crate) const MOST_ENTRIES: usize = 4_000_000;
 
 /// A log.
 #[derive(Clone, Default, Debug)]
@@ -88,7 +88,7 @@ pub struct Log {
     /// Times in microseconds, and what happened.
     pub entries: Vec<(u64, Entry)>,
     /// Entries that had no room.
-    pub left_out: u64,
+    pub(crate) left_out: u64,
     /// What one process was given and sent, if that was asked for.
     pub recording: Option<crate::recording::Recording>,
 }
@@ -149,7 +149,7 @@ impl Log {
 
 impl Sort {
     /// What stands for it in a chart.
-    pub fn sign(self) -> char {
+    pub(crate) fn sign(self) -> char {
         match self {
             Sort::Timer => 't',
             Sort::Asked => '?',

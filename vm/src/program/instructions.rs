@@ -339,7 +339,7 @@ macro_rules! generate {
 
         impl Opcode {
             /// The opcode with this number, if there is one.
-            pub fn from_byte(byte: u8) -> Option<Opcode> {
+            pub(crate) fn from_byte(byte: u8) -> Option<Opcode> {
                 match byte { $($code => Some(Opcode::$name),)+ _ => None }
             }
 
@@ -476,17 +476,17 @@ impl Word {
     }
 
     /// The second register operand.
-    pub fn b(self) -> Reg {
+    pub(crate) fn b(self) -> Reg {
         Reg((self.0 >> 16) as u8)
     }
 
     /// The third register operand.
-    pub fn c(self) -> Reg {
+    pub(crate) fn c(self) -> Reg {
         Reg((self.0 >> 24) as u8)
     }
 
     /// The fourth register operand, of instructions with a wide operand.
-    pub fn d(self) -> Reg {
+    pub(crate) fn d(self) -> Reg {
         Reg((self.0 >> 32) as u8)
     }
 
@@ -496,22 +496,17 @@ impl Word {
     }
 
     /// The operand after four registers.
-    pub fn wide(self) -> u32 {
+    pub(crate) fn wide(self) -> u32 {
         (self.0 >> 40) as u32
     }
 
     /// The first of two small numbers behind four operands.
-    pub fn e(self) -> u8 {
+    pub(crate) fn e(self) -> u8 {
         (self.0 >> 40) as u8
     }
 
-    /// The type behind five operands.
-    pub fn narrow_type(self) -> TypeId {
-        TypeId((self.0 >> 48) as u32)
-    }
-
     /// The immediate operand.
-    pub fn immediate(self) -> u32 {
+    pub(crate) fn immediate(self) -> u32 {
         (self.0 >> 32) as u32
     }
 }

@@ -12,7 +12,7 @@ pub mod decimal;
 pub mod end;
 pub mod file;
 pub mod float;
-pub mod host_value;
+pub(crate) mod host_value;
 pub mod instructions;
 pub mod marks;
 pub mod migrations;
@@ -377,7 +377,7 @@ impl Program {
     }
 
     /// The type of the map that holds what is set of a timer, and the address of its place.
-    pub fn timer_place(&self, timer: TimerId) -> Option<(TypeId, StateOffset)> {
+    pub(crate) fn timer_place(&self, timer: TimerId) -> Option<(TypeId, StateOffset)> {
         let schema = self.timers.get(timer.0 as usize)?;
         touch(schema);
         touch(&self.state_record);

@@ -26,7 +26,7 @@ pub enum NativeType {
 }
 
 /// The greatest number of arguments.
-pub const MAX_NATIVE_ARGUMENTS: usize = 3;
+pub(crate) const MAX_NATIVE_ARGUMENTS: usize = 3;
 
 /// A call of an extension has this number plus the offset of its name in the fixed area, so that the extensions of a
 /// program are known before it runs.

@@ -16,7 +16,7 @@ pub struct SystemFile {
 }
 
 impl SystemFile {
-    pub fn new(file: File) -> io::Result<SystemFile> {
+    pub(crate) fn new(file: File) -> io::Result<SystemFile> {
         let metadata = file.metadata()?;
         Ok(SystemFile {
             files: [file.try_clone()?, file],
@@ -32,7 +32,7 @@ impl SystemFile {
     }
 
     /// The file to wait for, if reading it can block.
-    pub fn blocking(&self) -> Option<&File> {
+    pub(crate) fn blocking(&self) -> Option<&File> {
         (self.size == 0).then_some(&self.files[0])
     }
 

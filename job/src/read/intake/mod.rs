@@ -48,7 +48,7 @@ pub fn open(path: &Path) -> io::Result<Box<dyn Source>> {
 }
 
 /// Runs work where the second parser runs, which can be another core.
-pub type ForSecond = fn(&mut (dyn FnMut() + Send));
+pub(crate) type ForSecond = fn(&mut (dyn FnMut() + Send));
 
 /// An opener for two parsers that take turns. The first to ask for a file opens it for both.
 pub fn shared(open: Opener) -> Opener {
@@ -56,7 +56,7 @@ pub fn shared(open: Opener) -> Opener {
 }
 
 /// Like [`shared`], but only `for_second` touches the second parser's bytes.
-pub fn shared_with(open: Opener, for_second: ForSecond) -> Opener {
+pub(crate) fn shared_with(open: Opener, for_second: ForSecond) -> Opener {
     let waiting: Shared<Option<(PathBuf, Tap)>> = Shared::default();
     Arc::new(move |path| {
         if let Some((_, tap)) = waiting.lock().take().filter(|(opened, _)| opened == path) {

@@ -287,22 +287,9 @@ impl<'p> Parser<'p> {
         (&self.name, self.number)
     }
 
-    /// Whether the next record may have to be waited for.
-    pub(crate) fn may_wait(&self) -> bool {
-        match &self.source {
-            Some(Source::Jsonl(stream, objects)) => {
-                objects.is_drained() && stream.input.buffer().is_empty()
-            }
-            Some(Source::Frames(stream, frames)) => {
-                frames.is_drained() && stream.input.buffer().is_empty()
-            }
-            _ => true,
-        }
-    }
-
     /// Whether the last record's time is a date, rather than the time since some start. `None` if the trace does not say.
     #[inline]
-    pub fn has_date(&self, process: usize) -> Option<bool> {
+    pub(crate) fn has_date(&self, process: usize) -> Option<bool> {
         match self.source.as_ref()? {
             Source::Jsonl(..) => self.codecs[process].time.is_date,
             Source::Frames(..) => None,
@@ -372,7 +359,7 @@ impl<'p> Parser<'p> {
     }
 
     /// Whether the present file is a gzip archive, whose checksum comes only at its end.
-    pub fn is_unpacking(&self) -> bool {
+    pub(crate) fn is_unpacking(&self) -> bool {
         matches!(&self.source, Some(Source::Jsonl(stream, _) | Source::Frames(stream, _) | Source::Foreign(Records { stream, .. })) if stream.is_unpacked)
     }
 
@@ -389,7 +376,7 @@ impl<'p> Parser<'p> {
 
     /// Like [`Parser::step`], but it reuses a record. Without a new one, that is left with any content.
     #[inline]
-    pub fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
+    pub(crate) fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
         let step = match self.source {
             Some(Source::Foreign(_)) => self.step_foreign(record)?,
             _ => self.step_in_trace(record)?,

@@ -119,7 +119,7 @@ pub struct Function {
     /// Its name.
     pub name: Name,
     /// Types that each call chooses.
-    pub type_parameters: Vec<TypeParameter>,
+    pub(crate) type_parameters: Vec<TypeParameter>,
     /// Parameters in order.
     pub parameters: Vec<Parameter>,
     /// The type of its value, if it has one.
@@ -130,11 +130,11 @@ pub struct Function {
 
 /// A type that each use of a generic function or record chooses.
 #[derive(Clone, Debug)]
-pub struct TypeParameter {
+pub(crate) struct TypeParameter {
     /// Its name.
     pub name: Name,
     /// What is asked of it: `eq`, `ord`.
-    pub bounds: Vec<Name>,
+    pub(crate) bounds: Vec<Name>,
 }
 
 /// A parameter of a function.
@@ -167,7 +167,7 @@ pub struct Fields {
     /// Its name.
     pub name: Name,
     /// Types that each use of a record chooses.
-    pub type_parameters: Vec<TypeParameter>,
+    pub(crate) type_parameters: Vec<TypeParameter>,
     /// `big_endian` or `little_endian`, for a record with a packed layout.
     pub byte_order: Option<Name>,
     /// What follows the name of a message.
@@ -202,7 +202,7 @@ pub struct Field {
 #[derive(Clone, Debug)]
 pub struct Dropped {
     /// Whether it was a timer.
-    pub is_timer: bool,
+    pub(crate) is_timer: bool,
     /// Its name.
     pub name: Name,
 }
@@ -283,7 +283,7 @@ pub struct Mailbox {
 
 impl Mailbox {
     /// The size if none is written.
-    pub const DEFAULT_SIZE: u64 = 100_000;
+    pub(crate) const DEFAULT_SIZE: u64 = 100_000;
 
     /// Its name in messages and outlines, such as `mailbox billing`.
     pub fn title(&self) -> Name {

@@ -111,7 +111,7 @@ impl Plan {
     }
 
     /// Decodes a plan; `None` if it is damaged.
-    pub fn from_bytes(bytes: &[u8]) -> Option<Plan> {
+    pub(crate) fn from_bytes(bytes: &[u8]) -> Option<Plan> {
         let (bytes, crc) = bytes.split_last_chunk()?;
         if crc32fast::hash(bytes) != u32::from_le_bytes(*crc) {
             return None;

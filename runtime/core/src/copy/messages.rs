@@ -23,7 +23,7 @@ pub struct CopyFailure {
     /// What went wrong, for people.
     pub problem: String,
     /// Whether this source cannot be copied at all, so that trying again is pointless.
-    pub is_unsupported: bool,
+    pub(crate) is_unsupported: bool,
 }
 
 impl CopyFailure {

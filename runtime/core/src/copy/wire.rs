@@ -49,7 +49,7 @@ pub struct Offer {
     pub connections: Vec<String>,
 }
 
-pub fn write_piece(content: &[u8], out: &mut impl Write) -> io::Result<()> {
+pub(crate) fn write_piece(content: &[u8], out: &mut impl Write) -> io::Result<()> {
     let length = u32::try_from(content.len()).map_err(io::Error::other)?;
     let crc = crc32fast::hash(content);
     out.write_all(&length.to_le_bytes())?;
@@ -58,7 +58,7 @@ pub fn write_piece(content: &[u8], out: &mut impl Write) -> io::Result<()> {
 }
 
 /// Appends the content of the next piece to `into`, and returns its length.
-pub fn read_piece(
+pub(crate) fn read_piece(
     input: &mut impl Read,
     max_bytes: usize,
     into: &mut Vec<u8>,

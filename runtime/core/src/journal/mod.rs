@@ -253,14 +253,14 @@ impl Journal {
         }
     }
 
-    pub fn note_closed(&mut self, process: usize, number: u64) {
+    pub(crate) fn note_closed(&mut self, process: usize, number: u64) {
         if self.connections.remove(&(process, number)) {
             self.note(process, Entry::Closed(number));
         }
     }
 
     /// Keeps a copy of the files as they are before the current batch.
-    pub fn set_files_aside(&mut self) {
+    pub(crate) fn set_files_aside(&mut self) {
         self.sets_aside = self.disk.is_some();
     }
 
@@ -424,7 +424,7 @@ impl Journal {
     }
 
     /// Completes the running sync if the disk is done with it.
-    pub fn poll_sync(&mut self) -> Result<Vec<u8>, Failed> {
+    pub(crate) fn poll_sync(&mut self) -> Result<Vec<u8>, Failed> {
         let written = self.busy_disk().and_then(|disk| disk.writer.written());
         self.finish_sync(written)
     }
@@ -461,7 +461,7 @@ impl Journal {
         Ok(outputs)
     }
 
-    pub fn is_syncing(&self) -> bool {
+    pub(crate) fn is_syncing(&self) -> bool {
         self.group.is_syncing()
     }
 
@@ -531,7 +531,7 @@ impl Journal {
     }
 
     /// Whether a commit would start a sync or release outputs.
-    pub fn needs_commit(&self, now: u64) -> bool {
+    pub(crate) fn needs_commit(&self, now: u64) -> bool {
         !self.is_busy() && (self.is_due(now) || !self.group.outputs.is_empty())
     }
 
@@ -545,7 +545,7 @@ impl Journal {
         self.is_busy() && self.batch.length() + self.group.outputs.len() > MAX_PENDING_BYTES
     }
 
-    pub fn save_anchor(&self, anchor: &Anchor) {
+    pub(crate) fn save_anchor(&self, anchor: &Anchor) {
         if let Some(disk) = &self.disk {
             disk.notes.save(notes::CLOCK, anchor);
         }

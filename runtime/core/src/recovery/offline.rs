@@ -356,7 +356,7 @@ impl Offline {
     }
 
     /// Sends `DataLost` to each process that declares it.
-    pub fn announce_loss(&mut self) -> Result<(), Error> {
+    pub(crate) fn announce_loss(&mut self) -> Result<(), Error> {
         for (address, control) in self.controls() {
             if let Some(input) = control.data_lost(&address, true) {
                 self.deliver(&address, &input)?;

@@ -24,7 +24,7 @@ pub fn replica_of_server(server: &str) -> Option<&str> {
 }
 
 /// `None` if the address is not that of a gateway.
-pub fn replica_of_gateway(gateway: &str) -> Option<&str> {
+pub(crate) fn replica_of_gateway(gateway: &str) -> Option<&str> {
     gateway.strip_suffix(GATEWAY)
 }
 

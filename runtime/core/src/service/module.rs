@@ -107,7 +107,7 @@ pub(crate) fn map(machine: &mut Machine, name: &str) -> Result<Vec<(Value, Value
 }
 
 /// The receivers that no handler may send to at present.
-pub fn full_receivers(machine: &mut Machine) -> Result<Vec<String>, Error> {
+pub(crate) fn full_receivers(machine: &mut Machine) -> Result<Vec<String>, Error> {
     let text = |name| match name {
         Value::Text(name) => Some(name),
         _ => None,

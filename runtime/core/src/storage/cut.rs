@@ -13,7 +13,7 @@ use pasc_host::verify::verify;
 use std::io::{self, Cursor, Read, Seek};
 
 /// Gets a cut in the job that writes the log, so it must not block.
-pub type CutReceiver = Box<dyn FnOnce(io::Result<Cut>) + Send>;
+pub(crate) type CutReceiver = Box<dyn FnOnce(io::Result<Cut>) + Send>;
 
 /// The name, length and content of each file.
 pub struct Cut(pub Vec<(String, u64, Box<dyn Content>)>);

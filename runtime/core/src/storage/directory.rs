@@ -29,7 +29,7 @@ pub struct Lock {
 
 impl Lock {
     /// Locks a directory without changing it.
-    pub fn new(files: &Files) -> io::Result<Lock> {
+    pub(crate) fn new(files: &Files) -> io::Result<Lock> {
         let file = files.writable(LOCK).ok();
         // A linked file is shared with a backup, or with the original of this backup, so its lock says nothing.
         let file = file.filter(|file| file.metadata().is_ok_and(|it| it.links == 1));

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 /// The suffix of a file that is still being written.
-pub const UNFINISHED: &str = ".new";
+pub(crate) const UNFINISHED: &str = ".new";
 /// So much is written before it is synced. When the log is synced, many file systems first complete whatever else
 /// waits, and clients wait as long.
 pub(super) const PIECE: usize = 1 << 20;
@@ -82,11 +82,11 @@ impl Files {
         &self.system
     }
 
-    pub fn readable(&self, name: &str) -> io::Result<Box<dyn File>> {
+    pub(crate) fn readable(&self, name: &str) -> io::Result<Box<dyn File>> {
         self.system.open(&self.directory.join(name), Access::Read)
     }
 
-    pub fn writable(&self, name: &str) -> io::Result<Box<dyn File>> {
+    pub(crate) fn writable(&self, name: &str) -> io::Result<Box<dyn File>> {
         self.system.open(&self.directory.join(name), Access::Write)
     }
 

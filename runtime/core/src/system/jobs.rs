@@ -84,7 +84,7 @@ impl<T: Send + 'static> Pending<T> {
     }
 
     /// A result that needs no job.
-    pub fn ready(value: T) -> Pending<T> {
+    pub(crate) fn ready(value: T) -> Pending<T> {
         let (promise, pending) = Pending::promised();
         promise.deliver(value);
         pending

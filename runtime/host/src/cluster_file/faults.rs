@@ -101,7 +101,7 @@ pub struct Faults {
 
 impl Faults {
     /// The faults that affect whole nodes, with their keys.
-    pub fn of_nodes(&self) -> [(&'static str, &Range<u32>); 8] {
+    pub(crate) fn of_nodes(&self) -> [(&'static str, &Range<u32>); 8] {
         [
             ("faults.pauses", &self.pauses),
             ("faults.slow_disks", &self.slow_disks),

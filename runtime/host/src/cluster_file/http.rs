@@ -40,7 +40,7 @@ pub struct Http {
 
 impl Http {
     /// The keys whose values are paths.
-    pub const PATHS: [&str; 4] = ["certificate", "key", "authority", "tokens"];
+    pub(crate) const PATHS: [&str; 4] = ["certificate", "key", "authority", "tokens"];
 
     /// The keys that it shares with a `[[port]]`.
     pub fn port(&self) -> Port {

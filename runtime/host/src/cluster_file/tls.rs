@@ -27,7 +27,7 @@ impl Tls {
     /// The default of `directory`, beside the cluster file.
     pub const DIRECTORY: &str = "tls";
     /// The keys whose values are paths, here and in a `[[port]]`.
-    pub const PATHS: [&str; 6] = [
+    pub(crate) const PATHS: [&str; 6] = [
         "directory",
         "authority",
         "certificate",

@@ -91,7 +91,7 @@ impl Item {
 }
 
 /// Writes `length` bytes of a file, and their CRC.
-pub fn write_file(file: &mut dyn Read, length: u64, out: &mut dyn Write) -> io::Result<()> {
+pub(crate) fn write_file(file: &mut dyn Read, length: u64, out: &mut dyn Write) -> io::Result<()> {
     let crc = copy(file, length, out)?;
     out.write_all(&crc.to_le_bytes())
 }

@@ -229,7 +229,7 @@ impl<'p> Codec<'p> {
     }
 
     /// The next line has this time if it names none.
-    pub fn go_on_at(&mut self, time: u64) {
+    pub(crate) fn go_on_at(&mut self, time: u64) {
         self.time.micros = time;
     }
 

@@ -288,7 +288,7 @@ impl Column {
 
     /// The time of the record before, if this is its text.
     #[inline]
-    pub fn last_time(&self, text: &str) -> Option<i64> {
+    pub(crate) fn last_time(&self, text: &str) -> Option<i64> {
         self.last_time.get(text)
     }
 

@@ -34,7 +34,7 @@ pub(crate) enum Conversion {
 }
 
 impl Target {
-    pub fn of(types: &TypeTable, ty: TypeId) -> Target {
+    pub(crate) fn of(types: &TypeTable, ty: TypeId) -> Target {
         let (is_option, present) = match types.get(ty) {
             Some(Type::Option { value }) if is_named(types, *value) => (true, ty),
             Some(Type::Option { value }) => (true, *value),

@@ -20,7 +20,7 @@ pub struct ForcedStop {
     /// The name of its site.
     pub site: &'static str,
     /// Whether it was a runtime error and not a trap.
-    pub is_error: bool,
+    pub(crate) is_error: bool,
     /// `before` or `after` the commit in both copies, `unequal`, or `other`: equal copies of anything
     /// else, which must never be.
     pub left: &'static str,

@@ -84,20 +84,20 @@ impl Counts {
 
     /// The counts as reports give them: `omitted` includes the outcomes that are [part](Outcome::is_part)
     /// of it.
-    pub fn including_parts(mut self) -> Counts {
+    pub(crate) fn including_parts(mut self) -> Counts {
         self.omitted += self.runtime_error + self.omitted_committed;
         self
     }
 
     /// Undoes [`Counts::including_parts`], so that each fault counts once.
-    pub fn excluding_parts(mut self) -> Counts {
+    pub(crate) fn excluding_parts(mut self) -> Counts {
         let parts = self.runtime_error + self.omitted_committed;
         self.omitted = self.omitted.saturating_sub(parts);
         self
     }
 
     /// Adds the counts of another part of the campaign.
-    pub fn merge(&mut self, other: &Counts) {
+    pub(crate) fn merge(&mut self, other: &Counts) {
         for outcome in Outcome::ALL {
             self.add(*outcome, other.of(*outcome));
         }

@@ -15,12 +15,12 @@ const MAX_LINE_BYTES: u64 = 64 << 20;
 
 /// Saves finished work. All workers can append at the same time.
 #[derive(Debug)]
-pub struct ResumeFile(Option<Mutex<File>>);
+pub(crate) struct ResumeFile(Option<Mutex<File>>);
 
 impl ResumeFile {
     /// Opens or creates the file of the campaign called `name`, and returns the work that it holds.
     /// Without a path, nothing is saved.
-    pub fn open<L: DeserializeOwned>(
+    pub(crate) fn open<L: DeserializeOwned>(
         path: Option<&Path>,
         name: impl FnOnce() -> String,
     ) -> Result<(ResumeFile, Vec<L>), String> {
@@ -33,7 +33,7 @@ impl ResumeFile {
     }
 
     /// Appends one line.
-    pub fn append(&self, line: &impl Serialize) -> Result<(), String> {
+    pub(crate) fn append(&self, line: &impl Serialize) -> Result<(), String> {
         let Some(file) = &self.0 else {
             return Ok(());
         };
@@ -44,13 +44,13 @@ impl ResumeFile {
 }
 
 /// The message for a resume file that cannot be written.
-pub fn cannot_save(why: impl std::fmt::Display) -> String {
+pub(crate) fn cannot_save(why: impl std::fmt::Display) -> String {
     format!("cannot save progress: {why}")
 }
 
 /// Opens or creates the file of the campaign called `name`. Returns it, ready for appending, and the lines
 /// after the first.
-pub fn open_lines(path: &Path, name: &str) -> Result<(File, Vec<String>), String> {
+pub(crate) fn open_lines(path: &Path, name: &str) -> Result<(File, Vec<String>), String> {
     let failed = |why: &dyn std::fmt::Display| format!("{}: {why}", path.display());
     let opened = OpenOptions::new()
         .read(true)

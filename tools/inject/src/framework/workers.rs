@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::thread;
 
 /// How many faults, or classes of faults, a block has. An interruption loses one block per thread.
-pub const BLOCK_SIZE: usize = 256;
+pub(crate) const BLOCK_SIZE: usize = 256;
 
 /// A worker thread could not be started, or panicked.
 #[derive(Debug)]
@@ -16,7 +16,7 @@ pub struct Workers {
     /// How many threads to start; at least 1.
     pub threads: usize,
     /// The size of each thread's stack.
-    pub stack_bytes: usize,
+    pub(crate) stack_bytes: usize,
 }
 
 impl Workers {
@@ -47,7 +47,11 @@ impl Workers {
     /// Each thread calls `start` with its number, and gets the function that runs one block. A thread
     /// gets its blocks in ascending order. No more blocks are begun after an error, or after a result
     /// that `is_enough`.
-    pub fn run_blocks<T: Send, E: Send + From<WorkerError>, F: FnMut(usize) -> Result<T, E>>(
+    pub(crate) fn run_blocks<
+        T: Send,
+        E: Send + From<WorkerError>,
+        F: FnMut(usize) -> Result<T, E>,
+    >(
         self,
         blocks: &mut [Option<T>],
         is_enough: impl Fn(&T) -> bool + Sync,

@@ -95,13 +95,13 @@ pub struct Report {
     pub sdc_share: (f64, f64),
     /// Silent corruptions in the model for each fault in each instruction, times the instructions: what
     /// counts when modes are compared, for a longer run is hit more often.
-    pub sdc_weighted: f64,
+    pub(crate) sdc_weighted: f64,
     /// Outcomes by kind of place.
     pub by_kind: BTreeMap<String, Counts>,
     /// Outcomes by register.
-    pub by_register: BTreeMap<String, Sparse>,
+    pub(crate) by_register: BTreeMap<String, Sparse>,
     /// Outcomes by function before whose instruction the fault happened, those beyond the model too.
-    pub by_function: BTreeMap<String, Sparse>,
+    pub(crate) by_function: BTreeMap<String, Sparse>,
     /// Outcomes by bit that was flipped; for the page alone.
     #[serde(skip)]
     pub by_bit: BTreeMap<u8, Counts>,

@@ -15,7 +15,7 @@ pub struct MessageReport {
     /// How many frames there are; of recovery, points between two writes.
     pub steps: u64,
     /// How many bits they have; of recovery, snapshots and records.
-    pub locations: u64,
+    pub(crate) locations: u64,
     /// Damages done.
     pub injected: u64,
     /// Runs.

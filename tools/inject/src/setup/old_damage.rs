@@ -44,7 +44,7 @@ impl Workload {
     }
 
     /// The bit that has flipped before the input with this ordinal.
-    pub fn old_damage(&self, ordinal: u64) -> Option<OldDamage> {
+    pub(crate) fn old_damage(&self, ordinal: u64) -> Option<OldDamage> {
         self.old_damage.as_ref()?.get(&ordinal).copied()
     }
 

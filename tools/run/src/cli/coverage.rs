@@ -8,7 +8,7 @@ use pasc_console::report::say;
 use std::path::PathBuf;
 
 #[derive(Args, Clone, Default, PartialEq)]
-pub struct CoverageArgs {
+pub(crate) struct CoverageArgs {
     /// List the lines that never ran
     #[arg(long)]
     coverage: bool,
@@ -28,11 +28,11 @@ impl CoverageArgs {
         self.coverage = true;
     }
 
-    pub fn is_wanted(&self) -> bool {
+    pub(crate) fn is_wanted(&self) -> bool {
         self.coverage || self.lcov.is_some()
     }
 
-    pub fn report(&self, coverage: &Coverage) -> Result<(), Failed> {
+    pub(crate) fn report(&self, coverage: &Coverage) -> Result<(), Failed> {
         coverage.text().lines().for_each(say);
         self.lcov
             .iter()

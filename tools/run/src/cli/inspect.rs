@@ -7,7 +7,7 @@ const HEADING: &str = "Debugging options";
 
 #[derive(Args, Clone, Default, PartialEq)]
 #[group(multiple = false)]
-pub struct InspectArgs {
+pub(crate) struct InspectArgs {
     /// Show what the input on this line of the trace did: its handler, the source lines that ran, what changed and what was sent
     ///
     /// With several files, write FILE:LINE. If inputs share a line, `input:NUMBER` names one by its number in the run. `end` names `on end`.

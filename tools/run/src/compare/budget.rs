@@ -46,7 +46,7 @@ pub struct Budgeted<'p> {
 
 impl<'p> Budgeted<'p> {
     /// A comparison for a process with these options.
-    pub fn new(builds: Builds<'p>, options: &Options, effort: Effort) -> Budgeted<'p> {
+    pub(crate) fn new(builds: Builds<'p>, options: &Options, effort: Effort) -> Budgeted<'p> {
         Budgeted {
             comparison: Comparison::new(builds, options),
             effort,
@@ -55,7 +55,7 @@ impl<'p> Budgeted<'p> {
     }
 
     /// See [`Comparison::initial_values`].
-    pub fn initial_values(&mut self) -> Result<(), String> {
+    pub(crate) fn initial_values(&mut self) -> Result<(), String> {
         self.tally.add(self.comparison.initial_values())
     }
 

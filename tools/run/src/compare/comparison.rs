@@ -50,7 +50,7 @@ impl<'p> Builds<'p> {
     }
 
     /// The build that the process runs.
-    pub fn optimised(self) -> &'p Program {
+    pub(crate) fn optimised(self) -> &'p Program {
         self.0[0].program()
     }
 }

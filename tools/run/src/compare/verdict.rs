@@ -65,7 +65,7 @@ impl Tally {
     }
 
     /// Whether the builds have differed in some step.
-    pub fn has_differed(&self) -> bool {
+    pub(crate) fn has_differed(&self) -> bool {
         self.has_differed
     }
 

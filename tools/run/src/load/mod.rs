@@ -3,7 +3,7 @@
 pub mod builtin;
 mod program;
 pub mod sources;
-pub mod unloaded;
+pub(crate) mod unloaded;
 
 pub use pasc_job::job::own_address;
 pub use program::*;

@@ -16,7 +16,7 @@ use std::path::Path;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 /// The module that makes a program a member of a replicated service.
-pub const SERVICE_MODULE: &str = "pasc_service.pasc";
+pub(crate) const SERVICE_MODULE: &str = "pasc_service.pasc";
 
 /// Whether this command prints the values of `debug` statements.
 static KEEPS_DEBUG: AtomicBool = AtomicBool::new(false);
@@ -30,7 +30,7 @@ pub fn keep_debug() {
 static HIDES_WARNINGS: AtomicBool = AtomicBool::new(false);
 
 /// Programs that are compiled from now on do not show their warnings.
-pub fn hide_warnings() {
+pub(crate) fn hide_warnings() {
     HIDES_WARNINGS.store(true, Ordering::Relaxed);
 }
 
@@ -71,10 +71,10 @@ impl Build {
 }
 
 /// The bytes of a source file, its text, and how it was saved.
-pub struct SavedSource {
+pub(crate) struct SavedSource {
     pub bytes: Vec<u8>,
     pub text: String,
-    pub style: Style,
+    pub(crate) style: Style,
 }
 
 /// Reads a file. A built program whose bytes are damaged is refused.
@@ -101,7 +101,7 @@ pub fn load(path: &Path) -> Result<Loaded, Unloaded> {
 }
 
 /// Reads source text. `path` is for messages.
-pub fn read_source(path: &Path, file: Bounded) -> Result<SavedSource, Unloaded> {
+pub(crate) fn read_source(path: &Path, file: Bounded) -> Result<SavedSource, Unloaded> {
     let bytes = file.read(MAX_SOURCE_BYTES, "a source file");
     let bytes = bytes.map_err(|error| match error.kind() {
         ErrorKind::FileTooLarge => Unloaded::too_long(path, error.to_string()),

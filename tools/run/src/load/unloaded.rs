@@ -19,7 +19,7 @@ macro_rules! codes {
         )*
 
         /// All codes of files with their explanations, in the order of their numbers.
-        pub static FILE_CODES: &[(&Code, &str)] = &[$((&$name, $explanation)),*];
+        pub(crate) static FILE_CODES: &[(&Code, &str)] = &[$((&$name, $explanation)),*];
     };
 }
 
@@ -46,20 +46,20 @@ pub struct Unloaded {
 }
 
 impl Unloaded {
-    pub fn unreadable(path: &Path, error: &io::Error) -> Unloaded {
+    pub(crate) fn unreadable(path: &Path, error: &io::Error) -> Unloaded {
         let problem = format!("cannot be read: {}", reason(error));
         Unloaded::of(&UNREADABLE, exit::Code::Io, path, problem)
     }
 
-    pub fn damaged(path: &Path, problem: String) -> Unloaded {
+    pub(crate) fn damaged(path: &Path, problem: String) -> Unloaded {
         Unloaded::of(&DAMAGED, exit::Code::Io, path, problem)
     }
 
-    pub fn too_long(path: &Path, problem: String) -> Unloaded {
+    pub(crate) fn too_long(path: &Path, problem: String) -> Unloaded {
         Unloaded::of(&SOURCE_TOO_LONG, exit::Code::Found, path, problem)
     }
 
-    pub fn not_text(path: &Path, line: usize, problem: String) -> Unloaded {
+    pub(crate) fn not_text(path: &Path, line: usize, problem: String) -> Unloaded {
         let unloaded = Unloaded::of(&NOT_TEXT, exit::Code::Found, path, problem);
         Unloaded { line, ..unloaded }
     }
@@ -75,7 +75,7 @@ impl Unloaded {
     }
 
     /// The object that stands for it among those of diagnostics.
-    pub fn object(&self) -> Json {
+    pub(crate) fn object(&self) -> Json {
         json!({
             "code": self.code.number,
             "severity": "error",

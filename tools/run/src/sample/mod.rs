@@ -48,7 +48,7 @@ use std::path::Path;
 /// What the user has asked for.
 pub struct Request<'a> {
     pub path: &'a Path,
-    pub skips_malformed: bool,
+    pub(crate) skips_malformed: bool,
     /// The name of the program's file.
     pub program: &'a str,
     /// Takes that name and the source.
@@ -64,7 +64,7 @@ pub struct Sample {
     pub trace: (String, String),
     pub records: u64,
     /// The lines above a header that a run finds by itself.
-    pub title_lines: u64,
+    pub(crate) title_lines: u64,
     pub notes: Vec<String>,
     /// If so, nothing tells a header from a record.
     has_only_words: bool,
@@ -75,7 +75,7 @@ pub struct Sample {
 
 impl Request<'_> {
     /// Reads the whole file, several times.
-    pub fn sample(&self, given: &FileArgs) -> Result<Sample, Failed> {
+    pub(crate) fn sample(&self, given: &FileArgs) -> Result<Sample, Failed> {
         let path = self.path;
         if path.as_os_str() == "-" || path.metadata().is_ok_and(|found| !found.is_file()) {
             return Err(Failed::usage(
@@ -218,7 +218,7 @@ impl Sample {
     }
 
     /// Those of the options that a snapshot records.
-    pub fn recorded_words(&self) -> Vec<String> {
+    pub(crate) fn recorded_words(&self) -> Vec<String> {
         words::of(&self.options.recorded)
     }
 

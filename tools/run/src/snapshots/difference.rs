@@ -42,7 +42,7 @@ impl Style {
     }
 
     /// The style of a command that has the option `--full`.
-    pub fn of_command(coloured: bool, is_full: bool) -> Style {
+    pub(crate) fn of_command(coloured: bool, is_full: bool) -> Style {
         Style {
             is_full: Some(is_full),
             ..Style::short(coloured)

@@ -10,7 +10,7 @@ const MAX_KEPT_BYTES: usize = 16 << 20;
 
 /// Two texts that are compared line by line as they come.
 #[derive(Default)]
-pub struct Sides {
+pub(crate) struct Sides {
     /// Lines that are kept no more.
     passed: usize,
     /// The last lines in which the sides are equal.
@@ -25,18 +25,18 @@ pub struct Sides {
 
 impl Sides {
     /// Whether a difference was found.
-    pub fn differ(&self) -> bool {
+    pub(crate) fn differ(&self) -> bool {
         !(self.expected.is_empty() && self.got.is_empty())
     }
 
     /// Whether there is no need for further lines.
-    pub fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.expected.len().max(self.got.len()) >= MAX_KEPT
             || self.expected_bytes.max(self.got_bytes) >= MAX_KEPT_BYTES
     }
 
     /// A line in which the sides are equal.
-    pub fn agree(&mut self, line: String) {
+    pub(crate) fn agree(&mut self, line: String) {
         if self.differ() {
             self.expect(line.clone());
             self.get(line);
@@ -50,7 +50,7 @@ impl Sides {
     }
 
     /// A line that was expected, and differs.
-    pub fn expect(&mut self, line: String) {
+    pub(crate) fn expect(&mut self, line: String) {
         if self.expected.len() < MAX_KEPT && self.expected_bytes < MAX_KEPT_BYTES {
             self.expected_bytes += line.len();
             self.expected.push(line);
@@ -58,7 +58,7 @@ impl Sides {
     }
 
     /// A line that came, and differs.
-    pub fn get(&mut self, line: String) {
+    pub(crate) fn get(&mut self, line: String) {
         if self.got.len() < MAX_KEPT && self.got_bytes < MAX_KEPT_BYTES {
             self.got_bytes += line.len();
             self.got.push(line);
@@ -66,7 +66,11 @@ impl Sides {
     }
 
     /// The difference, if there is one; `same` tells which lines say the same in other words.
-    pub fn shown(mut self, same: impl Fn(&str, &str) -> bool, coloured: bool) -> Option<String> {
+    pub(crate) fn shown(
+        mut self,
+        same: impl Fn(&str, &str) -> bool,
+        coloured: bool,
+    ) -> Option<String> {
         for (expected, got) in self.expected.iter().zip(&mut self.got) {
             if same(expected, got) {
                 got.clone_from(expected);

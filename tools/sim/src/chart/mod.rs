@@ -16,7 +16,7 @@ use crate::log::{Entry, Log, Sort};
 use std::collections::HashMap;
 
 /// How many of its last rows a chart shows. It also shows any earlier row that a failed check is about.
-pub const MOST_ROWS: usize = 600;
+pub(crate) const MOST_ROWS: usize = 600;
 
 /// Something in a chart.
 #[derive(Clone, PartialEq, Eq, Debug)]

@@ -42,7 +42,7 @@ impl Done {
     }
 
     /// The answer, for people.
-    pub fn told(&self) -> String {
+    pub(crate) fn told(&self) -> String {
         match (self.answered, &self.result) {
             (None, _) => "no answer".to_owned(),
             (Some(_), None) if self.kind == Meaning::Read => "no value".to_owned(),

@@ -11,7 +11,7 @@ use pasc_vm::{Program, Value};
 use std::collections::BTreeMap;
 
 /// Operations by key.
-pub fn by_key(history: &[Done]) -> BTreeMap<u32, Vec<&Done>> {
+pub(crate) fn by_key(history: &[Done]) -> BTreeMap<u32, Vec<&Done>> {
     let mut keys: BTreeMap<u32, Vec<&Done>> = BTreeMap::new();
     for done in history.iter().filter(|done| done.kind != Meaning::Other) {
         keys.entry(done.key).or_default().push(done);
@@ -114,7 +114,7 @@ pub fn lost(history: &[&Done]) -> (u64, Option<String>) {
 }
 
 /// The variables of a state, one a line.
-pub fn state_lines(program: &Program, state: &Value) -> String {
+pub(crate) fn state_lines(program: &Program, state: &Value) -> String {
     let Value::Record(values) = state else {
         return String::new();
     };

@@ -28,7 +28,7 @@ pub struct KindOf {
     /// The program.
     pub program: Program,
     /// The same for the probed machine.
-    pub probed: probed::Program,
+    pub(crate) probed: probed::Program,
     /// Whether its processes are the members of a replicated service.
     pub(crate) is_replicated: bool,
     /// The build that every step is compared with.
@@ -50,9 +50,9 @@ pub struct KindOf {
     /// Whether words of its state may be changed.
     pub corrupt: bool,
     /// Whether it has something to do at the start.
-    pub starts: bool,
+    pub(crate) starts: bool,
     /// The invariants: handler and name.
-    pub invariants: Vec<(HandlerId, String)>,
+    pub(crate) invariants: Vec<(HandlerId, String)>,
 
     /// Its messages from connections.
     pub(crate) stream: Option<Stream>,
@@ -60,7 +60,7 @@ pub struct KindOf {
 
 impl KindOf {
     /// The program, which was verified.
-    pub fn verified(&self) -> Verified<'_> {
+    pub(crate) fn verified(&self) -> Verified<'_> {
         // It was verified when the cluster was made, and nothing has changed it since.
         pasc_host::known::verify(&self.program).unwrap_or_else(|fault| unreachable!("{fault}"))
     }
@@ -197,7 +197,7 @@ pub struct Cluster {
     /// How many nodes have processes.
     pub served: usize,
     /// The nodes that may crash or be cut off.
-    pub at_risk: Vec<usize>,
+    pub(crate) at_risk: Vec<usize>,
     /// Present if an operator runs it as a service, in place of clients and planned faults.
     pub service: Option<Service>,
     pub(crate) clients: Option<ClientsOf>,
@@ -320,7 +320,7 @@ impl Cluster {
     }
 
     /// The node of a process or client.
-    pub fn node_of(&self, endpoint: usize) -> usize {
+    pub(crate) fn node_of(&self, endpoint: usize) -> usize {
         match endpoint.checked_sub(self.members.len()) {
             None => self.members[endpoint].node,
             Some(client) => self
@@ -331,7 +331,7 @@ impl Cluster {
     }
 
     /// How many processes and clients there are.
-    pub fn endpoints(&self) -> usize {
+    pub(crate) fn endpoints(&self) -> usize {
         self.members.len() + self.clients()
     }
 

@@ -24,12 +24,12 @@ pub struct Errors {
     /// What the names of the affected files begin with.
     pub files: String,
     /// This much of each file can still be read.
-    pub readable_percent: u8,
+    pub(crate) readable_percent: u8,
     /// How many such calls succeed first.
-    pub after: u32,
-    pub once: bool,
+    pub(crate) after: u32,
+    pub(crate) once: bool,
     /// If more than 1, only one in this many fails, by chance.
-    pub one_in: u32,
+    pub(crate) one_in: u32,
 }
 
 impl fmt::Display for Errors {

@@ -18,9 +18,9 @@ use serde::{Deserialize, Serialize};
 #[serde(deny_unknown_fields)]
 pub struct Clock {
     /// How much it is ahead at first, in microseconds.
-    pub ahead: u64,
+    pub(crate) ahead: u64,
     /// How much faster it runs, in parts per million; slower if negative.
-    pub ppm: i64,
+    pub(crate) ppm: i64,
 }
 
 /// The time of all clocks at the start of a run, before skew: microseconds since the epoch.
@@ -28,13 +28,13 @@ const BASE: u64 = 1_000_000_000;
 
 impl Clock {
     /// Whether a cluster's file can ask for it.
-    pub fn can_be(&self) -> bool {
+    pub(crate) fn can_be(&self) -> bool {
         self.ahead < Span::LIMIT && (-999_000..=999_000_000).contains(&self.ppm)
     }
 
     /// What it shows at a time.
     #[inline]
-    pub fn shows(&self, time: u64) -> u64 {
+    pub(crate) fn shows(&self, time: u64) -> u64 {
         let gained = i128::from(time) * i128::from(self.ppm) / 1_000_000;
         let shown = i128::from(BASE + self.ahead + time) + gained;
         // Further than that `now` cannot go.
@@ -42,7 +42,7 @@ impl Clock {
     }
 
     /// The first time at which it shows no less than this.
-    pub fn time_of(&self, shown: u64) -> u64 {
+    pub(crate) fn time_of(&self, shown: u64) -> u64 {
         let since = i128::from(shown) - i128::from(BASE + self.ahead);
         let rate = i128::from(1_000_000 + self.ppm.max(-999_000));
         let mut time = (since * 1_000_000 / rate).max(0) as u64;
@@ -148,11 +148,11 @@ pub enum Happening {
 #[serde(deny_unknown_fields)]
 pub struct Planned {
     /// Operations that were answered.
-    pub after: u32,
+    pub(crate) after: u32,
     /// Microseconds.
-    pub latest: u64,
+    pub(crate) latest: u64,
     /// What.
-    pub what: Happening,
+    pub(crate) what: Happening,
 }
 
 /// The load of a run, and what goes wrong while the clients work through it.
@@ -168,7 +168,7 @@ pub struct Schedule {
     /// That it comes twice.
     pub duplicate: f64,
     /// That others overtake it.
-    pub reorder: f64,
+    pub(crate) reorder: f64,
     /// That bytes from a client arrive in pieces.
     #[serde(default, skip_serializing_if = "is_zero")]
     pub split: f64,
@@ -193,7 +193,7 @@ mod purpose {
 
 impl Schedule {
     /// Draws a schedule.
-    pub fn draw(cluster: &Cluster, seed: u64) -> Schedule {
+    pub(crate) fn draw(cluster: &Cluster, seed: u64) -> Schedule {
         let network = &cluster.config.network;
         let mut random = Random::new(seed, purpose::NETWORK);
         // A third of the runs has none of a kind, so that other kinds are seen alone.
@@ -241,7 +241,7 @@ impl Schedule {
     }
 
     /// How many operations there are.
-    pub fn total(&self) -> u32 {
+    pub(crate) fn total(&self) -> u32 {
         self.operations.iter().copied().fold(0, u32::saturating_add)
     }
 

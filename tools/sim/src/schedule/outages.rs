@@ -71,7 +71,7 @@ pub struct Restart {
     /// How long the node stays down, in microseconds.
     pub down: u64,
     /// Whether the machine reboots, so that the node cannot measure this time.
-    pub reboots: bool,
+    pub(crate) reboots: bool,
 }
 
 impl Outage {

@@ -51,18 +51,18 @@ pub enum Command {
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct BackupForm {
-    pub replaces: bool,
-    pub forces: bool,
+    pub(crate) replaces: bool,
+    pub(crate) forces: bool,
     /// Whether it asks only the step's node, and does not load the result.
-    pub is_quick: bool,
+    pub(crate) is_quick: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct DumpForm {
-    pub replaces: bool,
+    pub(crate) replaces: bool,
     /// Whether it reads the directory of the step's node, instead of the backup.
-    pub of_directory: bool,
+    pub(crate) of_directory: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -74,13 +74,13 @@ pub struct RestoreForm {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<usize>,
     /// Whether each member gets a new disk first.
-    pub has_new_disks: bool,
-    pub replaces: bool,
-    pub salvages: bool,
-    pub keeps_program: bool,
+    pub(crate) has_new_disks: bool,
+    pub(crate) replaces: bool,
+    pub(crate) salvages: bool,
+    pub(crate) keeps_program: bool,
     /// Whether the first command gets the list from when the step's node was the last member.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub has_old_list: bool,
+    pub(crate) has_old_list: bool,
 }
 
 /// What a restore reads.
@@ -113,7 +113,7 @@ pub enum Reach {
 
 impl RestoreForm {
     /// As the manual has it.
-    pub const fn usual(origin: Origin, reach: Reach) -> RestoreForm {
+    pub(crate) const fn usual(origin: Origin, reach: Reach) -> RestoreForm {
         RestoreForm {
             origin,
             reach,

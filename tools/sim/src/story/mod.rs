@@ -25,11 +25,11 @@ pub struct Story {
     /// How many nodes run at first.
     pub members: usize,
     /// The size from which a node compacts its log.
-    pub log_bytes: u64,
+    pub(crate) log_bytes: u64,
     /// The time between two checks of a node's files.
     pub scrub_files: Span,
     /// Whether a service keeps so little of its log that members have to copy the state.
-    pub short_log: bool,
+    pub(crate) short_log: bool,
     /// Whether the operator leaves `--bootstrap` on, as long as a majority has its data.
     pub bootstrap: bool,
     /// What the run must count at least, by the keys of a report. A story that no longer reaches its subject proves nothing.
@@ -37,7 +37,7 @@ pub struct Story {
     pub reach: BTreeMap<String, u64>,
     /// The only excuses that the run may need. Without this key, it may need any.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub permit: Option<Vec<Excuse>>,
+    pub(crate) permit: Option<Vec<Excuse>>,
     #[serde(default)]
     pub steps: Vec<Step>,
 }
@@ -49,13 +49,13 @@ pub struct Step {
     /// Counted from 0.
     pub node: usize,
     /// How long the fault lasts, or the node stays down.
-    pub lasts: Span,
-    pub act: Act,
+    pub(crate) lasts: Span,
+    pub(crate) act: Act,
 }
 
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
-pub enum Act {
+pub(crate) enum Act {
     Stop,
     Kill,
     PowerCut {

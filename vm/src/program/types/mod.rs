@@ -116,7 +116,7 @@ pub const MAX_PARTS: u32 = 4 * MAX_WIDTH_WORDS;
 /// How many variants an enum may have: their number is a byte on the wire.
 pub const MAX_VARIANTS: usize = 256;
 /// How many types a program may have.
-pub const MAX_TYPES: usize = 65_536;
+pub(crate) const MAX_TYPES: usize = 65_536;
 
 /// Why a type cannot be added to a table.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -549,7 +549,7 @@ impl Type {
     }
 
     /// The name of a list, set or map without its arguments; empty for the other types.
-    pub fn container_name(&self) -> &'static str {
+    pub(crate) fn container_name(&self) -> &'static str {
         match self {
             Type::List { .. } => "list",
             Type::Set { .. } => "set",

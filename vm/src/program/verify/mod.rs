@@ -100,7 +100,7 @@ impl<'p> Verified<'p> {
 }
 
 /// The greatest number of words of code.
-pub const MAX_CODE_WORDS: usize = 1 << 28;
+pub(crate) const MAX_CODE_WORDS: usize = 1 << 28;
 
 /// Checks the whole program.
 pub fn verify(program: &Program) -> Result<(), Fault> {

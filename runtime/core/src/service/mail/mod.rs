@@ -45,7 +45,7 @@ pub fn origin(mode: ModeName) -> Result<Origin, Damaged> {
 }
 
 /// The name of a receiver in the mail process, whose own address stands for the program's `self`.
-pub fn queue_of(destination: &str) -> &str {
+pub(crate) fn queue_of(destination: &str) -> &str {
     if destination == PROGRAM_ADDRESS {
         ADDRESS
     } else {
@@ -121,7 +121,7 @@ pub fn acknowledgement(call: u64, owner: &str, cursor: u64) -> Result<Vec<u8>, D
 }
 
 /// An output as the application gets it if it is a stored letter: the mail process is its sender, and its number is its cursor.
-pub fn as_letter(output: &Frame) -> Result<Vec<u8>, Damaged> {
+pub(crate) fn as_letter(output: &Frame) -> Result<Vec<u8>, Damaged> {
     numbered(
         output.number,
         output.fingerprint,
@@ -147,6 +147,6 @@ pub fn letters(mail: &mut Machine) -> Result<Vec<u8>, Error> {
 }
 
 /// Whether a message to `self` can run.
-pub fn has_work(mail: &mut Machine) -> Result<bool, Error> {
+pub(crate) fn has_work(mail: &mut Machine) -> Result<bool, Error> {
     Ok(mail.variable("pasc_has_work")? == Some(Value::Bool(true)))
 }

@@ -15,7 +15,7 @@ use pasc_vm::{Program, Value, file};
 pub struct Takeover {
     pub inputs: Vec<Vec<u8>>,
     /// How many messages a forced rollback gives up.
-    pub discarded: u64,
+    pub(crate) discarded: u64,
 }
 
 /// Changes nothing. It fails if the program cannot take one of the messages.

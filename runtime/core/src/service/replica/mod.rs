@@ -202,7 +202,7 @@ fn offer(origin: &Origin) -> Result<(u64, Vec<u8>), Error> {
 
 impl Replica {
     /// For a machine that has just started or recovered.
-    pub fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, Error> {
+    pub(crate) fn new(machine: &mut Machine, origin: &Origin) -> Result<Replica, Error> {
         let options = &origin.options;
         let settings = twice("the program", |side| {
             Settings::of_active(machine, side, &options.own_address, options.limits)
@@ -235,7 +235,11 @@ impl Replica {
     }
 
     /// Call this after the machine has switched from the program `old` in place.
-    pub fn follow_switch(&mut self, machine: &mut Machine, old: &Program) -> Result<(), Error> {
+    pub(crate) fn follow_switch(
+        &mut self,
+        machine: &mut Machine,
+        old: &Program,
+    ) -> Result<(), Error> {
         let settings = twice("the program", |side| {
             let before = &self.hosts[side].settings;
             Settings::of_active(machine, side, &before.address, before.limits)
@@ -313,7 +317,7 @@ impl Replica {
     }
 
     /// Takes two estimates of this member's room. A fault in one cannot make it accept calls that do not fit.
-    pub fn allow(&mut self, estimates: [Option<Allowance>; 2]) {
+    pub(crate) fn allow(&mut self, estimates: [Option<Allowance>; 2]) {
         for host in &mut self.hosts {
             host.allowance = Allowance::of_both(black_box(&estimates));
         }
@@ -331,7 +335,7 @@ impl Replica {
         steps.into_iter().flatten().map(step).collect()
     }
 
-    pub fn shrink_buffers(&mut self, max_bytes: usize) {
+    pub(crate) fn shrink_buffers(&mut self, max_bytes: usize) {
         self.transcript.shrink_buffers(max_bytes);
     }
 }

@@ -26,7 +26,7 @@ pub struct Allowance {
     /// The size of the state, with its free memory.
     pub top: u64,
     /// What one batch of calls may add.
-    pub growth: u64,
+    pub(crate) growth: u64,
 }
 
 impl Allowance {

@@ -38,7 +38,7 @@ const DAMAGED: Damaged = Damaged("the new version of a service");
 
 /// Who decides whether a switch is committed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
-pub enum Rule {
+pub(crate) enum Rule {
     /// Nobody has to, because it cannot fail: it is to the first version, or `f147907` has begun it and no variable changes.
     Certain = 0,
     /// The leader, through the log.

@@ -58,7 +58,7 @@ pub struct PendingSwitch {
     pub slot: u64,
     /// The id of the new version.
     pub version: u64,
-    pub rule: Rule,
+    pub(crate) rule: Rule,
 }
 
 impl PendingSwitch {

@@ -48,7 +48,7 @@ pub fn register() {
 
 /// One lane's instance of the extension.
 #[derive(Default)]
-pub struct Scripts {
+pub(crate) struct Scripts {
     /// Created for the first script.
     interpreter: Option<Interpreter>,
     /// The lane's fuel when the current script started, and the fuel at which it must stop.

@@ -36,9 +36,9 @@ pub struct DataFiles {
 /// What the files hold.
 pub struct Loaded {
     /// The nodes and sessions after the last transaction.
-    pub tree: Tree,
+    pub(crate) tree: Tree,
     /// The epoch of the last leader that the server followed; `None` for a standalone server.
-    pub epoch: Option<i64>,
+    pub(crate) epoch: Option<i64>,
     /// What the operator should know.
     pub warnings: Vec<String>,
 }
@@ -50,7 +50,7 @@ pub(crate) fn epoch_of(zxid: i64) -> i64 {
 
 impl DataFiles {
     /// Lists the files in `dataDir` and `dataLogDir`. There may be none.
-    pub fn find(data_dir: &Path, data_log_dir: &Path) -> Result<DataFiles, Failed> {
+    pub(crate) fn find(data_dir: &Path, data_log_dir: &Path) -> Result<DataFiles, Failed> {
         let (directory, log_directory) = (data_dir.join(VERSION), data_log_dir.join(VERSION));
         let logs = list(&log_directory, "log.")?;
         // Without them, the latest writes would be missing unnoticed.

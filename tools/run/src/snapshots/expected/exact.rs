@@ -51,7 +51,7 @@ pub struct Cause {
     /// For people, such as `trace.jsonl:517`.
     pub place: String,
     /// For `--explain`, such as `517`.
-    pub selector: String,
+    pub(crate) selector: String,
 }
 
 #[derive(Clone, Default)]
@@ -87,7 +87,7 @@ pub struct Exact<'p> {
 }
 
 impl<'p> Exact<'p> {
-    pub fn new(source: Source, processes: Vec<Whose<'p>>) -> Exact<'p> {
+    pub(crate) fn new(source: Source, processes: Vec<Whose<'p>>) -> Exact<'p> {
         Exact {
             source,
             processes,
@@ -123,7 +123,7 @@ impl<'p> Exact<'p> {
     }
 
     /// Returns whether the file has this failure anywhere.
-    pub fn failure(&mut self, failure: &Failure) -> Result<bool, Problem> {
+    pub(crate) fn failure(&mut self, failure: &Failure) -> Result<bool, Problem> {
         let line = failure.line();
         self.output(&line)?;
         let left = self.failures.get_mut(&line).filter(|left| **left > 0);

@@ -17,7 +17,7 @@ pub struct Failure {
 }
 
 impl Failure {
-    pub fn of_error(error: &RuntimeError) -> Failure {
+    pub(crate) fn of_error(error: &RuntimeError) -> Failure {
         let cause = match &error.values[..] {
             [] => error.code.to_string(),
             values => format!("{}: {}", error.code, values.join(", ")),
@@ -30,7 +30,7 @@ impl Failure {
         }
     }
 
-    pub fn of_refusal(refusal: Refusal) -> Failure {
+    pub(crate) fn of_refusal(refusal: Refusal) -> Failure {
         Failure {
             key: REFUSED,
             code: refusal.code().to_string(),
@@ -39,7 +39,7 @@ impl Failure {
         }
     }
 
-    pub fn is_refusal(&self) -> bool {
+    pub(crate) fn is_refusal(&self) -> bool {
         self.key == REFUSED
     }
 

@@ -30,12 +30,12 @@ impl Default for Header {
 }
 
 impl Header {
-    pub fn is_exact(&self) -> bool {
+    pub(crate) fn is_exact(&self) -> bool {
         self.format > LOOSE_FORMAT
     }
 
     /// Says what to do with a file whose format this version cannot compare.
-    pub fn check_format(&self) -> Result<(), String> {
+    pub(crate) fn check_format(&self) -> Result<(), String> {
         let format = self.format;
         if format > FORMAT {
             Err(format!(
@@ -52,7 +52,7 @@ impl Header {
     }
 
     /// The header of a new file, without a newline.
-    pub fn line(options: &[String]) -> String {
+    pub(crate) fn line(options: &[String]) -> String {
         let quoted = Vec::from_iter(
             options
                 .iter()
@@ -88,7 +88,7 @@ impl Header {
     }
 
     /// The header of a file that does not start with one, as after a merge conflict. `None` if there is any doubt.
-    pub fn salvage(path: &Path) -> Option<Header> {
+    pub(crate) fn salvage(path: &Path) -> Option<Header> {
         let lines = first_lines(path);
         let objects = Vec::from_iter(lines.iter().filter_map(|line| json::parse(line).ok()));
         let mut headers =

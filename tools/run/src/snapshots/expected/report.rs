@@ -13,9 +13,9 @@ pub struct Difference {
     /// Each ends with a newline.
     pub lines: String,
     /// How `--explain` names the first input whose effects differ.
-    pub first_input: Option<String>,
+    pub(crate) first_input: Option<String>,
     /// How `--changes` names the first part of the state that differs.
-    pub first_path: Option<String>,
+    pub(crate) first_path: Option<String>,
 }
 
 /// The same input in the file and in the run, if both have it.

@@ -17,7 +17,7 @@ pub struct Source {
 
 impl Source {
     /// What a file that does not exist yet expects.
-    pub fn empty(name: &str) -> Source {
+    pub(crate) fn empty(name: &str) -> Source {
         Source {
             name: name.to_owned(),
             input: Box::new(std::io::empty()),
@@ -36,7 +36,7 @@ impl Source {
         })
     }
 
-    pub fn header(&mut self) -> Result<&Header, Problem> {
+    pub(crate) fn header(&mut self) -> Result<&Header, Problem> {
         if self.header.is_none() {
             let first = self.objects.read(&mut self.input)?;
             let header = first.as_ref().map_or(Ok(None), Header::of);
@@ -50,7 +50,7 @@ impl Source {
     }
 
     /// Whether the file begins as a trace does.
-    pub fn holds_inputs(&mut self) -> bool {
+    pub(crate) fn holds_inputs(&mut self) -> bool {
         self.peek().ok().flatten().is_some_and(|first| {
             let has = |key| first.get(key).is_some();
             has("at") || !has("to") && (has("type") || has("timer"))

@@ -48,7 +48,7 @@ impl Library {
     }
 
     /// The error says what to do with a file in that format.
-    pub fn of_format(format: u32) -> Result<Library, String> {
+    pub(crate) fn of_format(format: u32) -> Result<Library, String> {
         match format {
             4 => Ok(Library::Code),
             5 => Ok(Library::Digests),
@@ -74,7 +74,7 @@ const SOURCE_MARK: &str = "      | ";
 const INSTRUCTION_INDENT: &str = "         ";
 
 /// The size of the largest listing file.
-pub const MAX_FILE_BYTES: usize = 1 << 30;
+pub(crate) const MAX_FILE_BYTES: usize = 1 << 30;
 
 /// Reads a listing file, also one whose line endings a checkout on Windows has changed.
 pub fn read(path: &Path) -> std::io::Result<String> {

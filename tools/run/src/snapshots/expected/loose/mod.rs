@@ -69,7 +69,7 @@ impl Side {
 
 impl<'p> Loose<'p> {
     /// Compares with the outputs of these processes.
-    pub fn new(source: Source, senders: Vec<Whose<'p>>) -> Self {
+    pub(crate) fn new(source: Source, senders: Vec<Whose<'p>>) -> Self {
         Loose {
             lines: Lines::new(source, senders),
             agreed: 0,
@@ -106,7 +106,7 @@ impl<'p> Loose<'p> {
     }
 
     /// Takes an input that failed, and returns whether the file expects that. An unexpected refusal does not count as a difference.
-    pub fn take_failure(&mut self, failure: &Failure) -> Result<bool, Problem> {
+    pub(crate) fn take_failure(&mut self, failure: &Failure) -> Result<bool, Problem> {
         if self.rest.is_none() {
             if self.lines.peek()?.is_some_and(|line| line.expects(failure)) {
                 self.lines
