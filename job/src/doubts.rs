@@ -98,7 +98,7 @@ impl Tally {
     }
 
     /// A line for each cause that has more doubts than were shown.
-    pub fn notes(&self) -> impl Iterator<Item = String> {
+    pub(crate) fn notes(&self) -> impl Iterator<Item = String> {
         let cut = self.0.iter().filter(|(_, count)| count.all > count.shown);
         cut.map(|(cause, count)| {
             let more = count_grouped(count.all - count.shown, "more doubt");

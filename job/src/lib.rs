@@ -5,7 +5,9 @@
 //! ```
 //!
 //! [`world`] runs two instances of these stages side by side, and commits the results only if they agree and there is no doubt.
-//! [`replay`] runs one, for tools that only need to know what the machine gets. Only pasc's own crates use this one.
+//! [`replay`] runs one, for tools that only need to know what the machine gets.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod code_check;
 mod commit;

@@ -40,7 +40,7 @@ pub(crate) fn raise(limits: &mut Limits, name: &str, value: u64) {
 }
 
 /// For the error of a limit: its value and its setting.
-pub fn advice(code: ErrorCode, limits: &Limits) -> Option<String> {
+pub(crate) fn advice(code: ErrorCode, limits: &Limits) -> Option<String> {
     let name = match code {
         ErrorCode::OutOfFuel => "instructions",
         ErrorCode::ArenaFull => "temporary_words",

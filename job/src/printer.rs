@@ -29,7 +29,7 @@ impl Printing {
             .then(|| Stamper::new(self.format == Format::Csv))
     }
 
-    pub fn style(&self) -> Style {
+    pub(crate) fn style(&self) -> Style {
         match self.format {
             Format::Bodies | Format::Csv => self.looks.style(),
             Format::Jsonl | Format::Frames => Style::Plain,
@@ -126,7 +126,7 @@ impl<'a> Printer<'a> {
     }
 
     /// Appends what to print for a frame with these bytes. Returns whether that is the first line of its type with an invalid `Date`.
-    pub fn print(
+    pub(crate) fn print(
         &mut self,
         whose: Whose<'a>,
         frame: &Frame,

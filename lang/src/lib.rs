@@ -22,6 +22,8 @@
 //! | `aliases/` | decides from the bytecode which values are copied, moved or used where they lie |
 //! | `codegen/` | generates bytecode, again and again until `aliases/` finds nothing to change, and verifies it |
 //! | `editor/` | answers an editor's questions about unfinished code |
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod aliases;
 mod check;

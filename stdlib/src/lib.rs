@@ -2,6 +2,8 @@
 //!
 //! In: a name. Out: the text of the module. The native functions of the language are in the machine's
 //! own registry, `pasc_vm::natives`.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 macro_rules! modules {
     ($($name:literal)+) => {

@@ -16,6 +16,8 @@
 //!
 //! A [`Failure`] is either a handler's mistake, after which the process continues, or detected corruption, which stops
 //! it. The crate `pasc-embed` is a ready-made host. Compilers start with [`program::assemble`].
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 // The layers, from the bottom up. Each imports only from those above it in this list.
 #[cfg(not(pasc_probe))]

@@ -17,7 +17,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 pub const NAME: &str = "pasc.toml";
-pub const FORMAT: u64 = 1;
+pub(crate) const FORMAT: u64 = 1;
 const MAX_BYTES: usize = 1 << 20;
 
 #[derive(Clone, Default)]

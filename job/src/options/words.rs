@@ -31,7 +31,7 @@ fn text(value: &Value) -> String {
 }
 
 /// The declarations of some options, as files name them.
-pub fn command<T: Args>() -> Command {
+pub(crate) fn command<T: Args>() -> Command {
     let command = Command::new("pasc").no_binary_name(true);
     T::augment_args(command.disable_help_flag(true)).mut_args(with_name_in_files)
 }
@@ -63,7 +63,7 @@ pub fn parse<T: Args>(words: &[String]) -> Result<T, String> {
 }
 
 /// The option with a name or an alias.
-pub fn find<'c>(command: &'c Command, name: &str) -> Option<&'c clap::Arg> {
+pub(crate) fn find<'c>(command: &'c Command, name: &str) -> Option<&'c clap::Arg> {
     command.get_arguments().find(|option| {
         let aliases = option.get_all_aliases().unwrap_or_default();
         option.get_long() == Some(name) || aliases.contains(&name)

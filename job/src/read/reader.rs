@@ -32,7 +32,10 @@ impl<'p> Reader<'p> {
     }
 
     /// Another system's records go to the first process.
-    pub fn open_files(mut files: Files, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
+    pub(crate) fn open_files(
+        mut files: Files,
+        processes: Vec<Whose<'p>>,
+    ) -> Result<Reader<'p>, Unusable> {
         files.open = intake::shared(files.open);
         Ok(Reader {
             parsers: [
@@ -55,19 +58,9 @@ impl<'p> Reader<'p> {
         &self.parsers[0]
     }
 
-    /// The form of the trace.
-    pub fn form(&self) -> crate::read::Form {
-        self.parser().form()
-    }
-
     /// Where the last record stands.
     pub fn place(&self) -> String {
         self.parser().place()
-    }
-
-    /// The records read so far.
-    pub fn records(&self) -> u64 {
-        self.parser().records()
     }
 
     /// The next record of a trace of one process; `None` at the end.

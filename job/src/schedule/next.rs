@@ -116,7 +116,7 @@ impl Schedule<'_> {
         self.phase == Phase::Ended && self.feed.doubts.is_empty()
     }
 
-    pub fn has_ended(&self) -> bool {
+    pub(crate) fn has_ended(&self) -> bool {
         self.phase == Phase::Ended
             || self
                 .plan

@@ -3,6 +3,8 @@
 //! A backup holds the files of one or more nodes. If a node's programs confirm that it is a *replica*, which has all
 //! acknowledged writes of its cluster, that node is enough, and every other node can take over its state. Otherwise, the
 //! backup holds all nodes, and each gets its own state back.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod archive;
 pub mod commands;

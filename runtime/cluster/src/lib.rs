@@ -2,6 +2,8 @@
 //!
 //! A [`Plan`] turns the file into the setup of one node. [`supervise`] runs that node and restarts it after
 //! corruption, and [`local`] runs all nodes as child processes. [`authority`] issues their certificates.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod authority;
 pub mod local;

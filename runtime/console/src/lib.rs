@@ -1,6 +1,8 @@
 //! What every command of `pasc` shares: exit codes, messages on stderr, and results on stdout or in files.
 //!
 //! Only results go to stdout. A failed write is an error, and a file is either complete or absent.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod exit;
 pub mod file_kind;

@@ -98,7 +98,7 @@ pub fn is_full(error: &io::Error) -> bool {
 }
 
 /// Whether the disk has failed to deliver or store something. It may succeed later.
-pub fn is_unreadable(error: &io::Error) -> bool {
+pub(crate) fn is_unreadable(error: &io::Error) -> bool {
     error.raw_os_error() == Some(libc::EIO)
 }
 

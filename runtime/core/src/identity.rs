@@ -319,12 +319,12 @@ impl Identity {
     }
 
     /// Checks a node that has connected in order to reach the node `wanted`.
-    pub fn check_caller(&self, other: &Identity, wanted: &str) -> Result<(), Refusal> {
+    pub(crate) fn check_caller(&self, other: &Identity, wanted: &str) -> Result<(), Refusal> {
         self.check(other).and(self.check_name(wanted))
     }
 
     /// Checks the node that has answered on a link to the node `wanted`.
-    pub fn check_callee(&self, other: &Identity, wanted: &str) -> Result<(), Refusal> {
+    pub(crate) fn check_callee(&self, other: &Identity, wanted: &str) -> Result<(), Refusal> {
         self.check(other).and(other.check_name(wanted))
     }
 
@@ -449,7 +449,7 @@ impl Identity {
         nodes.iter().filter(is_founder).count()
     }
 
-    pub fn settle(&mut self) {
+    pub(crate) fn settle(&mut self) {
         self.settled = true;
         self.restored.clear();
         self.replaced.clear();

@@ -129,7 +129,7 @@ impl Instance {
         }
     }
 
-    pub fn next_timer(&self) -> Option<u64> {
+    pub(crate) fn next_timer(&self) -> Option<u64> {
         self.timers()?.due(u64::MAX).map(|(deadline, _)| deadline)
     }
 

@@ -15,6 +15,8 @@
 //! | `time.rs` | elapsed time never goes back, whatever the wall clock does |
 //! | `journal/` | an output waits for exactly the records before it, and the log stays bounded |
 //! | `storage/` | files are private, a directory changes in one step, and there is room to do so |
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod claims;
 pub mod copy;

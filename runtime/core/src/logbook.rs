@@ -100,7 +100,7 @@ impl Logbook {
     }
 
     /// Starts the next second.
-    pub fn tick(&self) {
+    pub(crate) fn tick(&self) {
         let recent = &mut *self.recent();
         for logged in [&mut recent.reminded, &mut recent.refused] {
             logged.retain(|_, when| self.system.elapsed(*when) < REMINDER);

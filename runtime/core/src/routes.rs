@@ -43,7 +43,7 @@ impl Routes {
     }
 
     /// Looks every address up, which also checks the table's index. Returns how many there are.
-    pub fn audit(&self) -> Result<usize, Damaged> {
+    pub(crate) fn audit(&self) -> Result<usize, Damaged> {
         let entries = self
             .table
             .keys()

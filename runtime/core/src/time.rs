@@ -73,7 +73,7 @@ impl Clock {
     }
 
     /// Checks that the clock is intact, and reads it again to check that this time has really come.
-    pub fn confirm(&self, time: u64) -> Result<(), Damaged> {
+    pub(crate) fn confirm(&self, time: u64) -> Result<(), Damaged> {
         let now = self
             .setting
             .get()?
@@ -118,7 +118,7 @@ impl Clock {
     }
 
     /// Returns an anchor to save, unless the last one is still accurate.
-    pub fn anchor(&mut self) -> Result<Option<Anchor>, Damaged> {
+    pub(crate) fn anchor(&mut self) -> Result<Option<Anchor>, Damaged> {
         let setting = self.setting.get()?;
         let is_accurate = |offset: i64| offset.abs_diff(setting.offset) < ANCHOR_STEP;
         if setting.anchored.is_some_and(is_accurate) {

@@ -218,7 +218,7 @@ impl<'b> Sealed<'b> {
     }
 
     /// The entries, each with the number of its process.
-    pub fn entries(&self) -> Entries<'b> {
+    pub(crate) fn entries(&self) -> Entries<'b> {
         let end = self.bytes.len() - CRC_BYTES;
         Entries {
             rest: &self.bytes[HEADER_BYTES..end],

@@ -24,7 +24,7 @@ pub const RESIDUE: u32 = 0x2144_df1c;
 /// The offset of the epoch in a snapshot, which is the second word of the state; see [`pasc_vm::record`].
 pub const EPOCH_AT: usize = 32;
 /// The word of the state that holds the epoch.
-pub const EPOCH: usize = 1;
+pub(crate) const EPOCH: usize = 1;
 
 /// A copy starts this many commits ahead of the state that it replaces. Recovery skips records from before a snapshot, so
 /// replacing the snapshot's file is enough to adopt the copy, however long the old state goes on.

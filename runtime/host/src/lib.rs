@@ -24,6 +24,8 @@
 //! | `cores.rs`, `sides.rs` | a core that always miscalculates cannot fool both lanes, or both sides of a run |
 //!
 //! No sockets, no files, no clock: a host brings them, except for `code/` and `cores.rs`, which ask Linux. This crate has formats and mechanisms. What a node decides is in `pasc-core`.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod any_mode;
 pub mod batch;

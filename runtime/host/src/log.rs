@@ -94,7 +94,7 @@ fn blame(file: &str) -> String {
 
 impl Unusable {
     /// Whether no later attempt can succeed.
-    pub fn is_final(&self) -> bool {
+    pub(crate) fn is_final(&self) -> bool {
         !matches!(self, Unusable::Io(..) | Unusable::Memory(_))
     }
 }

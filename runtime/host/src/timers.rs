@@ -161,7 +161,7 @@ impl Timers {
     }
 
     /// The order with this setting, if it still waits. It waits no more.
-    pub fn fire(&mut self, setting: Setting) -> Option<Vec<u8>> {
+    pub(crate) fn fire(&mut self, setting: Setting) -> Option<Vec<u8>> {
         let order = self.orders.remove(&setting)?;
         self.checksum ^= combined([&setting]);
         Some(order.into())
@@ -189,11 +189,6 @@ impl Timers {
             return Record::new(record.ordinal, record.time, order.to_vec());
         }
         record
-    }
-
-    /// Forgets all.
-    pub fn clear(&mut self) {
-        *self = Timers::default();
     }
 }
 

@@ -4,6 +4,8 @@
 //! lanes, so `routes` makes each decision and each conversion between JSON and a frame twice, and `wire` checks hyper's work against
 //! a second copy of the bytes.
 //! `docs/reference/http.md` describes what clients see.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod access;
 mod body;

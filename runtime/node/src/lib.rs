@@ -18,6 +18,8 @@
 //! | `tls/` | no byte passes before the other side's certificate has been checked, and bad new files change nothing |
 //! | `system/` | the core gets real files, clocks and threads |
 //! | `watchdog/` | a thread that hangs is found, and one that is only slow is left alone |
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod backup;
 mod caller;

@@ -114,11 +114,6 @@ impl Frames {
         Ok(frames)
     }
 
-    /// Whether the next record may have to be waited for.
-    pub fn is_drained(&self) -> bool {
-        self.ahead.is_empty()
-    }
-
     /// The next record; `None` at the end of the trace.
     pub fn read(&mut self, input: &mut impl BufRead) -> Result<Option<Record>, Problem> {
         if self.ahead.look(input, 0, 1)?.is_empty() {

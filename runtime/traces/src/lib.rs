@@ -2,6 +2,8 @@
 //!
 //! A record of another system becomes a message in three steps: `records` finds its members, `plan` says which field each one fills, and
 //! `convert` converts them. The readers of whole files are in `pasc-job`.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod bounded;
 pub mod bytes;

@@ -24,7 +24,7 @@ impl<'t> Object<'t> {
         self.json(key).is_some()
     }
 
-    pub fn json(&self, key: &str) -> Option<&Json> {
+    pub(crate) fn json(&self, key: &str) -> Option<&Json> {
         // A line has few keys, so this is faster than hashing.
         self.fields
             .iter()
@@ -39,7 +39,7 @@ impl<'t> Object<'t> {
         }
     }
 
-    pub fn number(&self, key: &str) -> Result<Option<u64>, String> {
+    pub(crate) fn number(&self, key: &str) -> Result<Option<u64>, String> {
         let Some(json) = self.json(key) else {
             return Ok(None);
         };
@@ -52,7 +52,7 @@ impl<'t> Object<'t> {
         json.as_u64().map(Some).ok_or_else(wrong)
     }
 
-    pub fn time(&self, previous: Time) -> Result<Time, String> {
+    pub(crate) fn time(&self, previous: Time) -> Result<Time, String> {
         match self.text("at") {
             Ok(Some(text)) => previous.then(text),
             _ => Ok(self.number("at")?.map_or(previous, Time::of_number)),
@@ -72,7 +72,7 @@ impl<'t> Object<'t> {
 }
 
 /// The record of the message with this name.
-pub fn find_message(program: &Program, name: impl AsRef<[u8]>) -> Option<TypeId> {
+pub(crate) fn find_message(program: &Program, name: impl AsRef<[u8]>) -> Option<TypeId> {
     let is_wanted = |known: &str| are_equal(known.as_bytes(), name.as_ref());
     let mut records = program.declared_messages();
     records.find(|it| record_name(program, *it).is_some_and(is_wanted))
@@ -102,7 +102,7 @@ impl Time {
     }
 
     /// Reads the time of the next line. After a `+`, it counts from this one.
-    pub fn then(self, text: &str) -> Result<Time, String> {
+    pub(crate) fn then(self, text: &str) -> Result<Time, String> {
         let later = text.strip_prefix('+');
         let micros = time::micros(later.unwrap_or(text), Zone::Optional)
             .map_err(|why| format!("`at`: {why}"))?;

@@ -4,7 +4,10 @@
 const MAX_NAME_CHARS: usize = 64;
 
 /// The candidate nearest to `name`, if one is near: a third of its characters may be wrong.
-pub fn nearest<'c>(name: &str, candidates: impl IntoIterator<Item = &'c str>) -> Option<&'c str> {
+pub(crate) fn nearest<'c>(
+    name: &str,
+    candidates: impl IntoIterator<Item = &'c str>,
+) -> Option<&'c str> {
     if name.chars().nth(MAX_NAME_CHARS).is_some() {
         return None;
     }

@@ -60,7 +60,7 @@ impl Decoder {
     }
 
     /// Appends the bytes up to and including the first `\n`. Returns how many it used.
-    pub fn line(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> usize {
+    pub(crate) fn line(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> usize {
         let unit = match self.encoding {
             Encoding::Utf16Le => u16::from_le_bytes,
             Encoding::Utf16Be => u16::from_be_bytes,

@@ -16,7 +16,7 @@ const CYCLE_YEARS: u32 = 2000;
 const CYCLE_MICROS: i64 = 5 * 146_097 * 86_400 * 1_000_000;
 
 /// Reads a duration such as `3d` or `1h30m`, a date or an RFC 3339 time, as microseconds.
-pub fn micros(text: &str, zone: Zone) -> Result<i64, String> {
+pub(crate) fn micros(text: &str, zone: Zone) -> Result<i64, String> {
     let shown = || crate::brief(text);
     match span(text).or_else(|| time(text, zone)) {
         Some(micros) => Ok(micros),
@@ -42,7 +42,7 @@ pub fn span(text: &str) -> Option<i64> {
     Some(i64::from(hours) * 3_600_000_000 + rest.timestamp_micros())
 }
 
-pub fn duration(text: &str) -> Option<i64> {
+pub(crate) fn duration(text: &str) -> Option<i64> {
     let (sign, size) = text.strip_prefix('-').map_or((1, text), |size| (-1, size));
     // Months and years have no fixed length, and `5M` is more likely a mistake for `5m`.
     let mut units = size.split(|it: char| !it.is_alphabetic());

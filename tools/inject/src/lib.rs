@@ -15,6 +15,8 @@
 //! | `report` | the results as data |
 //! | `page` | the results as HTML |
 //! | `campaigns` | one file for each kind of campaign |
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod campaigns;
 pub mod framework;

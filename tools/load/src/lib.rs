@@ -1,6 +1,8 @@
 //! Clients of real servers that check every answer, and the load generators that are built from them.
 //!
 //! `pasc bench` measures servers with them, and `pasc inject --attach` watches a server while it flips its bits.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod client;
 mod crowd;

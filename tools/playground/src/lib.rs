@@ -2,6 +2,8 @@
 //!
 //! Requests and answers are JSON. Each request brings everything that it needs, so the page can replace the module at any
 //! time, for example to stop a long run.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod compile;
 #[cfg(target_family = "wasm")]

@@ -123,7 +123,7 @@ pub(crate) fn programs_among(files: &[PathBuf]) -> Vec<PathBuf> {
 }
 
 /// The one path of a file, or the path as it is if there is no such file.
-pub fn canonical(file: &Path) -> PathBuf {
+pub(crate) fn canonical(file: &Path) -> PathBuf {
     file.canonicalize().unwrap_or_else(|_| file.to_owned())
 }
 

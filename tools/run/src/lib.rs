@@ -2,6 +2,8 @@
 //! failing trace.
 //!
 //! The mode is a value here, and only `process.rs` is compiled once for each mode.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod checksums;
 pub mod cli;

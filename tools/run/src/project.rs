@@ -51,7 +51,7 @@ pub(crate) fn with_test_files(files: Vec<PathBuf>) -> Vec<PathBuf> {
 }
 
 /// The files, followed by those that they use, directly or not.
-pub fn with_modules(mut files: Vec<PathBuf>) -> Vec<PathBuf> {
+pub(crate) fn with_modules(mut files: Vec<PathBuf>) -> Vec<PathBuf> {
     let mut known = BTreeSet::new();
     let mut next = 0;
     while let Some(file) = files.get(next).filter(|_| next < MAX_ENTRIES) {

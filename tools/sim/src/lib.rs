@@ -2,6 +2,8 @@
 //!
 //! In: a cluster file, its programs, a seed. Out: the result of the run, always the same for a seed. This crate
 //! reads no files, prints nothing and looks at no clock.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 pub mod campaign;
 pub mod chart;

@@ -73,7 +73,7 @@ impl<'c> Live<'c> {
     }
 
     /// Repeats the requests that have waited long enough. The error is a sentence.
-    pub fn repeat(&mut self, now: u64, sent: &mut Vec<Sent>) -> Result<(), String> {
+    pub(crate) fn repeat(&mut self, now: u64, sent: &mut Vec<Sent>) -> Result<(), String> {
         while let Some(Reverse((time, client, token))) = self.due.peek().copied()
             && time <= now
         {
@@ -103,7 +103,7 @@ impl<'c> Live<'c> {
     }
 
     /// Takes a frame that came for a client. If that answers its operation: how long it took.
-    pub fn receive(
+    pub(crate) fn receive(
         &mut self,
         index: usize,
         frame: &[u8],
@@ -122,7 +122,7 @@ impl<'c> Live<'c> {
     }
 
     /// Checks all answers. The first is why they cannot be, the second why there is no verdict.
-    pub fn check(&self) -> (Option<String>, Option<String>) {
+    pub(crate) fn check(&self) -> (Option<String>, Option<String>) {
         let checks = &self.cluster.config.checks;
         let lost = checks.kept.then(|| lost_of_all(&self.history).1).flatten();
         match checks.linearizable {

@@ -28,7 +28,7 @@ use crate::program::TimerId;
 /// The first bytes of an order.
 pub const MAGIC: [u8; 4] = *b"PSCT";
 /// The size in bytes of an order without its key and CRC.
-pub const HEADER_BYTES: usize = 48;
+pub(crate) const HEADER_BYTES: usize = 48;
 /// The first bytes of the input that begins the process's work.
 pub const START_MAGIC: [u8; 4] = *b"PSCI";
 

@@ -11,7 +11,7 @@ mod scalars;
 pub use crate::base::check::Check;
 pub use crate::gate::defect::{Operation, set_defect};
 pub use crate::process::Input;
-pub use crate::seam::on::followed::{Followed, Observer};
+pub use crate::seam::on::followed::Observer;
 pub use crate::seam::on::recording::{Point, Recording};
 pub use crate::seam::on::session::{self, Plan};
 pub use crate::seam::on::visitor::{self, Change, Fault, Group, Place, Visitor};

@@ -22,10 +22,10 @@ pub const HELD_SLOTS: u8 = 32;
 pub const MAX_ADDRESS_BYTES: usize = 63;
 
 /// The greatest length of a string in bytes.
-pub const MAX_BYTES: u64 = 1 << 30;
+pub(crate) const MAX_BYTES: u64 = 1 << 30;
 
 /// The words of a block that holds `bytes` and has no room for more.
-pub fn block(bytes: &[u8]) -> Vec<u64> {
+pub(crate) fn block(bytes: &[u8]) -> Vec<u64> {
     let mut words = Vec::with_capacity(1 + bytes.len().div_ceil(8));
     words.push(header(bytes.len() as u64, bytes.len().div_ceil(8) as u64));
     words.extend(bytes.chunks(8).map(word));

@@ -4,7 +4,6 @@
 //! block ends in an instruction of kind `end`, that every target is the start of a block, and that
 //! the second word of each `end` instruction is the signature of its block.
 
-use super::abi::LANE;
 use super::instructions::{FixedOffset, Immediate, Instruction, Kind, Target, Word};
 use super::{CodeSpan, Region, signature};
 use std::collections::BTreeMap;
@@ -210,11 +209,6 @@ impl ConstantPool {
     pub fn finish(self) -> Vec<u64> {
         self.words
     }
-}
-
-/// The reference to a byte block at a position of the fixed area.
-pub fn reference(offset: FixedOffset) -> u64 {
-    LANE | u64::from(offset.0)
 }
 
 /// The instruction that gives `dst` an integer, from the pool where it is too large for one word.

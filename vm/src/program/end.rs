@@ -6,7 +6,7 @@ use super::types::{Type, TypeId};
 use super::{MessageId, Program};
 
 /// The name of the message. No declared name has a space.
-pub const NAME: &str = "end of input";
+pub(crate) const NAME: &str = "end of input";
 
 /// The type of the message.
 pub fn record() -> Type {

@@ -491,7 +491,7 @@ impl Word {
     }
 
     /// The constant between a register and a target.
-    pub fn narrow(self) -> i16 {
+    pub(crate) fn narrow(self) -> i16 {
         (self.0 >> 16) as i16
     }
 

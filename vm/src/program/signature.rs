@@ -6,13 +6,13 @@
 //! or entered from elsewhere shows, even if both lanes went wrong alike.
 
 /// The signature at the entry of the block whose first word is at `position`.
-pub fn start(position: u32) -> u64 {
+pub(crate) fn start(position: u32) -> u64 {
     // Every rotation moves it on, and the words are added to it: no more is needed to tell blocks apart.
     u64::from(position)
 }
 
 /// The signature after executing the instruction `word`.
-pub fn step(signature: u64, word: u64) -> u64 {
+pub(crate) fn step(signature: u64, word: u64) -> u64 {
     signature.rotate_left(7).wrapping_add(word)
 }
 

@@ -51,7 +51,7 @@ pub fn open(path: &Path) -> io::Result<Box<dyn Source>> {
 pub(crate) type ForSecond = fn(&mut (dyn FnMut() + Send));
 
 /// An opener for two parsers that take turns. The first to ask for a file opens it for both.
-pub fn shared(open: Opener) -> Opener {
+pub(crate) fn shared(open: Opener) -> Opener {
     shared_with(open, |work| work())
 }
 

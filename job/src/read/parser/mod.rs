@@ -267,7 +267,7 @@ impl<'p> Parser<'p> {
     }
 
     /// The form of the trace.
-    pub fn form(&self) -> Form {
+    pub(crate) fn form(&self) -> Form {
         match self.source {
             Some(Source::Frames(..)) => Form::Frames,
             _ => Form::Jsonl,
@@ -298,7 +298,7 @@ impl<'p> Parser<'p> {
     }
 
     /// After a malformed line that seems to come from another system: how to read such lines.
-    pub fn advice(&self) -> Option<String> {
+    pub(crate) fn advice(&self) -> Option<String> {
         if matches!(self.source, Some(Source::Jsonl(..))) && !self.resembles_trace {
             return Some("if this is another system's file, such as CSV or JSON events, add `--as MESSAGE` to read each record as that message".to_owned());
         }
@@ -365,7 +365,7 @@ impl<'p> Parser<'p> {
 
     /// Like [`Record::is_intact`] for the last record, without computing a CRC that this parser has just computed.
     #[inline]
-    pub fn is_intact(&self, last: &Record) -> bool {
+    pub(crate) fn is_intact(&self, last: &Record) -> bool {
         !self.may_be_damaged || last.is_intact()
     }
 

@@ -253,7 +253,7 @@ impl Records {
     }
 
     /// Lines for people about what was detected and skipped so far.
-    pub fn notes(&self) -> Vec<String> {
+    pub(crate) fn notes(&self) -> Vec<String> {
         match &self.format {
             Format::Table(table) => table.notes(),
             Format::Lines(lines) => lines.notes(),

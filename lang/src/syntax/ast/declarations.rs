@@ -65,7 +65,7 @@ pub enum ItemKind {
 
 impl ItemKind {
     /// The name of the record, message, enum or alias that it declares.
-    pub fn type_name(&self) -> Option<&Name> {
+    pub(crate) fn type_name(&self) -> Option<&Name> {
         match self {
             ItemKind::Record(declared) | ItemKind::Message(declared) => Some(&declared.name),
             ItemKind::Enum(declared) => Some(&declared.name),
@@ -286,7 +286,7 @@ impl Mailbox {
     pub(crate) const DEFAULT_SIZE: u64 = 100_000;
 
     /// Its name in messages and outlines, such as `mailbox billing`.
-    pub fn title(&self) -> Name {
+    pub(crate) fn title(&self) -> Name {
         let text = format!("mailbox {}", self.owner.text);
         Name { text, ..self.owner }
     }

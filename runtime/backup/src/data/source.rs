@@ -151,7 +151,7 @@ impl Source {
     }
 
     /// The reasons why the state that has been read may lack acknowledged writes.
-    pub fn gaps(&self) -> Vec<String> {
+    pub(crate) fn gaps(&self) -> Vec<String> {
         let behind = self.is_behind.get().then(|| BEHIND.to_owned());
         self.gaps.iter().cloned().chain(behind).collect()
     }

@@ -92,7 +92,7 @@ impl Plan {
     }
 
     /// Encodes the plan for a restart of the same binary.
-    pub fn to_bytes(&self) -> io::Result<Vec<u8>> {
+    pub(crate) fn to_bytes(&self) -> io::Result<Vec<u8>> {
         let programs = self.programs.iter().map(pasc_vm::file::write);
         let programs = programs
             .collect::<Result<Vec<_>, _>>()

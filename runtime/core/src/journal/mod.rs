@@ -504,7 +504,7 @@ impl Journal {
     }
 
     /// Waits until no job writes to the directory any more, and only then unlocks it.
-    pub fn close(self) {
+    pub(crate) fn close(self) {
         if let Some(disk) = self.disk {
             disk.writer.join();
         }
@@ -536,12 +536,12 @@ impl Journal {
     }
 
     /// When the batch becomes due by itself.
-    pub fn deadline(&self) -> Option<u64> {
+    pub(crate) fn deadline(&self) -> Option<u64> {
         self.group.deadline().filter(|_| !self.is_busy())
     }
 
     /// Whether the disk must catch up before the node takes more inputs.
-    pub fn is_full(&self) -> bool {
+    pub(crate) fn is_full(&self) -> bool {
         self.is_busy() && self.batch.length() + self.group.outputs.len() > MAX_PENDING_BYTES
     }
 

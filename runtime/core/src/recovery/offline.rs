@@ -250,7 +250,7 @@ impl Offline {
     }
 
     /// The machine of a process.
-    pub fn machine(&mut self, address: &str) -> Option<&mut Machine> {
+    pub(crate) fn machine(&mut self, address: &str) -> Option<&mut Machine> {
         let process = self.processes.iter_mut().find(|it| it.address() == address);
         process.map(|process| process.hosted.machine())
     }

@@ -9,7 +9,7 @@
 //! with one hash key, so their states are equal word for word.
 //!
 //! `docs/how-it-works/services.md` follows a call, a timer and a deploy through both halves, and `docs/how-it-works/glossary.md`
-//! explains the words. This crate is not a public interface.
+//! explains the words.
 //!
 //! | part | what it does |
 //! | --- | --- |

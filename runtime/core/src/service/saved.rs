@@ -60,7 +60,7 @@ pub fn position(machine: &mut Machine) -> Result<u64, Error> {
 }
 
 /// Whether a replica has a version, without which it has no data either.
-pub fn has_data(machine: &mut Machine) -> Result<bool, Error> {
+pub(crate) fn has_data(machine: &mut Machine) -> Result<bool, Error> {
     Ok(module::number(machine, module::VERSION_ID)? != 0)
 }
 

@@ -40,7 +40,7 @@ impl Lock {
     }
 
     /// Also keeps earlier releases out, and makes the files that they wrote private.
-    pub fn claim(&mut self, files: &Files) -> io::Result<()> {
+    pub(crate) fn claim(&mut self, files: &Files) -> io::Result<()> {
         if self.file.is_none() {
             self.file = Some(locked(files.create_file(LOCK)?)?);
         }
@@ -104,7 +104,7 @@ fn may_be_snapshot(files: &Files, name: &str) -> bool {
 }
 
 /// Deletes the node's files. If that is interrupted, the next start finishes it.
-pub fn blank(files: &Files) -> io::Result<()> {
+pub(crate) fn blank(files: &Files) -> io::Result<()> {
     // An earlier attempt may have left the file unsynced, so it is written in any case.
     let file = if is_blank(files)? {
         files.writable(BLANK)?
@@ -128,7 +128,7 @@ pub(crate) fn blank_unused(files: &Files) -> io::Result<()> {
 
 const BLANK_TEXT: &[u8] = b"pasc will set up this directory from scratch\n";
 
-pub fn is_blank(files: &Files) -> io::Result<bool> {
+pub(crate) fn is_blank(files: &Files) -> io::Result<bool> {
     let has_its_length = found(files.metadata(BLANK))?
         .is_some_and(|it| it.is_file && it.length == BLANK_TEXT.len() as u64);
     let has_its_text = || {
@@ -147,7 +147,7 @@ pub fn is_blank(files: &Files) -> io::Result<bool> {
 }
 
 /// Marks a directory as set up.
-pub fn finish(files: &Files) -> io::Result<()> {
+pub(crate) fn finish(files: &Files) -> io::Result<()> {
     files.remove(BLANK)?;
     files.sync()
 }

@@ -217,7 +217,7 @@ fn write_file(file: &dyn File, content: &[u8]) -> io::Result<()> {
 }
 
 /// Whether a file has these bytes at this offset.
-pub fn holds(file: &dyn File, mut offset: u64, bytes: &[u8]) -> io::Result<bool> {
+pub(crate) fn holds(file: &dyn File, mut offset: u64, bytes: &[u8]) -> io::Result<bool> {
     let mut buffer = vec![0; bytes.len().min(COMPARED_PIECE)];
     for piece in bytes.chunks(COMPARED_PIECE) {
         let found = &mut buffer[..piece.len()];

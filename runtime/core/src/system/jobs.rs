@@ -91,7 +91,7 @@ impl<T: Send + 'static> Pending<T> {
     }
 
     /// Takes the next result, if there is one. A job that has ended without it counts as corruption.
-    pub fn poll(&self) -> Result<Option<T>, Damaged> {
+    pub(crate) fn poll(&self) -> Result<Option<T>, Damaged> {
         let has_ended = self.job.strong_count() == 0;
         // Whatever the job delivered before it ended must be visible below.
         fence(Ordering::Acquire);

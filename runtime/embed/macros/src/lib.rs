@@ -1,4 +1,6 @@
 //! Compiles a pasc program while Rust code is built. Use it through `pasc_embed::include_program!`.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 #![cfg(feature = "compiler")]
 

@@ -1,4 +1,6 @@
-//! Compiles a program for `pasc-embed`, either in its macro or while the application runs. It is not a public interface.
+//! Compiles a program for `pasc-embed`, either in its macro or while the application runs.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 use pasc_lang::SourceFile;
 use std::path::{Path, PathBuf};

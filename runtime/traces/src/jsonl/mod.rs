@@ -512,13 +512,6 @@ fn write_message(whose: Whose, frame: &Frame, style: Style, out: &mut String) ->
     json::write_body(style, &program.types, record, frame.body, out)
 }
 
-/// The number of the process that a line is for. One process alone takes every line, and refuses
-/// what is not for it.
-pub fn receiver(line: &[u8], processes: &[Whose]) -> Result<usize, String> {
-    let json = crate::notation::parse::bytes(line, Encoding::Utf8);
-    json.map_or(Ok(0), |json| receiver_of(&json, processes))
-}
-
 /// Like [`receiver`], for a line that is already parsed.
 pub fn receiver_of(json: &Json, processes: &[Whose]) -> Result<usize, String> {
     if processes.len() == 1 {

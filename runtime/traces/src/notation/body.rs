@@ -21,7 +21,7 @@ impl<'b> Cursor<'b> {
         self.take().map(i64::from_le_bytes)
     }
 
-    pub fn float(&mut self) -> Option<Float> {
+    pub(crate) fn float(&mut self) -> Option<Float> {
         Float::from_bits(self.int()?.cast_unsigned())
     }
 

@@ -58,7 +58,7 @@ pub fn parse(text: &str) -> Result<Json, String> {
 }
 
 /// Parses bytes that should be UTF-8. `origin` is the encoding that they were decoded from.
-pub fn bytes(bytes: &[u8], origin: Encoding) -> Result<Json, SyntaxError> {
+pub(crate) fn bytes(bytes: &[u8], origin: Encoding) -> Result<Json, SyntaxError> {
     whole(str::from_utf8(bytes).map_err(|error| {
         let mut lines = bytes[..error.valid_up_to()].rsplit(|byte| *byte == b'\n');
         SyntaxError {

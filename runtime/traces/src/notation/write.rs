@@ -43,7 +43,7 @@ pub enum Style {
 
 impl Style {
     /// The style for people, where no option chooses the form of durations.
-    pub const PEOPLE: Style = Style::People(Durations::Auto);
+    pub(crate) const PEOPLE: Style = Style::People(Durations::Auto);
 
     pub fn quoting(quotes_integers: bool) -> Style {
         match quotes_integers {

@@ -32,7 +32,7 @@ pub(crate) fn confirm(is_right: bool) {
 }
 
 #[cold]
-pub fn damaged(what: &str) -> ! {
+pub(crate) fn damaged(what: &str) -> ! {
     let text = &format!("corruption detected: {what}, so a bit has flipped in memory");
     match ON_DAMAGE.get() {
         Some(stop) => stop(text),
@@ -127,7 +127,7 @@ pub(crate) fn has_digits(text: &[u8], size: u64) -> bool {
 }
 
 /// Like [`Float::parse`].
-pub fn float(text: &str) -> Option<Float> {
+pub(crate) fn float(text: &str) -> Option<Float> {
     let number = text.parse().ok().filter(|number: &f64| !number.is_nan())?;
     confirm(floats::is_nearest(text, number));
     let overflows = number.is_infinite() && text.bytes().any(|byte| byte.is_ascii_digit());

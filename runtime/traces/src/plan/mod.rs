@@ -134,7 +134,7 @@ impl Rules {
 
     /// How to convert an element of a collection.
     #[inline]
-    pub fn target(&self, types: &TypeTable, ty: TypeId) -> &Target {
+    pub(crate) fn target(&self, types: &TypeTable, ty: TypeId) -> &Target {
         self.targets[ty.0 as usize].get_or_init(|| Target::of(types, ty))
     }
 
@@ -238,7 +238,7 @@ impl Column {
     }
 
     /// `text` is that of `raw`, without the spaces around it.
-    pub fn number<'t>(
+    pub(crate) fn number<'t>(
         &self,
         raw: Raw,
         text: &'t str,

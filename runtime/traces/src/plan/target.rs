@@ -65,7 +65,7 @@ impl Target {
 
     /// Whether spaces count, and an empty text is a value.
     #[inline]
-    pub fn is_text(self) -> bool {
+    pub(crate) fn is_text(self) -> bool {
         matches!(self.conversion, Conversion::Text | Conversion::Bytes)
     }
 }

@@ -130,7 +130,7 @@ impl<'r, 't> Fields<'r, 't> {
         }
     }
 
-    pub fn name(&self, index: usize) -> Cow<'t, str> {
+    pub(crate) fn name(&self, index: usize) -> Cow<'t, str> {
         match self {
             Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => {
                 Cow::Borrowed(&names[index])
@@ -163,7 +163,7 @@ impl<'r, 't> Fields<'r, 't> {
     }
 
     /// The number of columns, if this is a row of a table.
-    pub fn columns(&self) -> Option<usize> {
+    pub(crate) fn columns(&self) -> Option<usize> {
         match self {
             Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => Some(names.len()),
             Fields::Listed(members @ [first, ..]) if matches!(first.value, Raw::Cell { .. }) => {

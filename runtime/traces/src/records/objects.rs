@@ -87,12 +87,6 @@ impl Objects {
         self.line
     }
 
-    /// Whether the next value has to be read from the input.
-    pub fn is_drained(&self) -> bool {
-        let is_gap = |byte: &u8| is_space(*byte) || *byte == b',';
-        self.window.bytes().iter().all(is_gap)
-    }
-
     /// The next value; `None` at the end. After [`Problem::Malformed`], reading continues with the value after it.
     pub fn read(&mut self, input: &mut impl BufRead) -> Result<Option<Json>, Problem> {
         self.next(input).map_err(|fault| self.problem(fault))
@@ -555,7 +549,7 @@ mod tests {
             let text = quoted(text) + "next";
             let (mut input, mut objects) = (text.as_bytes(), Objects::new("t"));
             assert!(matches!(objects.read(&mut input), Ok(Some(_))));
-            assert_eq!((input, objects.is_drained()), (&b"next"[..], true));
+            assert_eq!(input, b"next");
         }
     }
 }

@@ -7,7 +7,7 @@ fn essence(name: &str) -> impl Iterator<Item = char> {
 }
 
 /// A text that is the same for names that are [`alike`].
-pub fn folded(name: &str) -> String {
+pub(crate) fn folded(name: &str) -> String {
     essence(name).collect()
 }
 
@@ -34,7 +34,7 @@ pub(crate) fn is_misspelling(left: &str, right: &str) -> bool {
 }
 
 /// The index of the name that stands for `wanted`. The error has the indexes of two names that fit equally well.
-pub fn find<'n>(
+pub(crate) fn find<'n>(
     wanted: &str,
     names: impl Iterator<Item = &'n str> + Clone,
     is_close: impl Fn(&str, &str) -> bool,

@@ -234,7 +234,7 @@ impl<'t> Number<'t> {
     }
 
     /// This many units, in whole microseconds.
-    pub fn micros(&self, unit_nanos: i64) -> Result<i64, Unreadable> {
+    pub(crate) fn micros(&self, unit_nanos: i64) -> Result<i64, Unreadable> {
         let (whole, fraction, _) = self.parts()?;
         let unit = i128::from(unit_nanos);
         let nanos =

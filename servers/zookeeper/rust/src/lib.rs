@@ -2,6 +2,8 @@
 //!
 //! [`ZooCfg`] turns `zoo.cfg` into a cluster file, [`DataFiles`] reads snapshots and transaction logs, and a [`Handover`]
 //! imports and exports them.
+//!
+//! This crate is internal to pasc, and has no stable API.
 
 mod config;
 mod directories;

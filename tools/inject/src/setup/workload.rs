@@ -159,14 +159,6 @@ impl Workload {
         self.inputs.len()
     }
 
-    /// The line of the source at a position of the code, 1 for the first; 0 if there is none.
-    pub fn line(&self, position: u32) -> u32 {
-        let debug = &self.program.debug;
-        debug
-            .span_at(position)
-            .map_or(0, |(start, _)| debug.line_and_column(start).0)
-    }
-
     /// Like [`Workload::line`], but counts the lines of [`Workload::source`], where modules follow the main file.
     pub(crate) fn listed_line(&self, position: u32) -> u32 {
         let span = self.program.debug.span_at(position);

@@ -66,7 +66,7 @@ impl<'p> Budgeted<'p> {
     }
 
     /// The steps so far.
-    pub fn tally(&self) -> &Tally {
+    pub(crate) fn tally(&self) -> &Tally {
         &self.tally
     }
 }

@@ -3,8 +3,6 @@
 //! Before a process handles an input, a [`Comparison`] gives both builds that input and a copy of the process's state. They
 //! must end alike, send the same messages and timer orders, and leave the same values. The process itself is only read, so
 //! its run is the same with and without the comparison, and a step that cannot be compared does not affect the next one.
-//!
-//! Only pasc's own crates use this one.
 
 mod budget;
 mod comparison;

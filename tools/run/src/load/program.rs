@@ -280,7 +280,7 @@ fn is_as_read(source: &SourceFile) -> bool {
 }
 
 /// Refuses a program that is not the one that both compilations gave.
-pub fn intact(program: &Program, path: &Path) -> Result<(), Failed> {
+pub(crate) fn intact(program: &Program, path: &Path) -> Result<(), Failed> {
     if program.is_intact() {
         return Ok(());
     }
@@ -293,7 +293,7 @@ pub fn intact(program: &Program, path: &Path) -> Result<(), Failed> {
 }
 
 /// Reports what the compiler found.
-pub fn show(diagnostics: &[Diagnostic], source: &SourceFile) {
+pub(crate) fn show(diagnostics: &[Diagnostic], source: &SourceFile) {
     let render = if coloured() {
         pasc_lang::render_coloured
     } else {
@@ -311,7 +311,7 @@ pub fn refused(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
 }
 
 /// The end of a command that found errors in a source, which were reported.
-pub fn failure(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
+pub(crate) fn failure(diagnostics: &[Diagnostic], source: &SourceFile) -> Failed {
     let errors: Vec<&Diagnostic> = diagnostics.iter().filter(|one| one.is_error()).collect();
     let first = errors.first().map_or("E0020", |error| error.code.number);
     Failed::new(

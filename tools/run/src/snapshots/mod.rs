@@ -1,6 +1,6 @@
 //! The files that record what a program is and does: listings and expected outputs.
 //!
-//! Only pasc's own crates use this one. For tests in Rust, see `pasc-testing`.
+//! For tests in Rust, see `pasc-testing`.
 
 mod align;
 pub mod difference;

@@ -10,13 +10,10 @@ use super::writer::Writer;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::report::{count, say};
-use pasc_host::config::ModeName;
 use pasc_job::feed::{Feed, Records};
 use pasc_job::limits;
 use pasc_job::machine::Outcome;
 use pasc_job::machine::Process;
-use pasc_job::machine::Subject;
-use pasc_job::options::schedule::TimersBy;
 use pasc_job::plan::Plan;
 use pasc_job::replay::{Halt, Kept, Replay};
 use pasc_job::world::start_machines;
@@ -34,34 +31,6 @@ const MAX_INPUTS_PER_RECORD: u64 = 1_000_000;
 
 /// Describes a failure, as far as it has to stay the same.
 type Signature = String;
-
-/// Shrinks the traces of one program.
-pub struct Shrinker<'a> {
-    /// The program and its options.
-    pub subject: &'a Subject,
-    /// The mode of the process.
-    pub mode: ModeName,
-    /// When timers fire.
-    pub timers: TimersBy,
-    /// The most runs.
-    pub attempts: u64,
-}
-
-impl Shrinker<'_> {
-    /// Writes the smallest trace that it finds.
-    pub fn shrink(&self, trace: &Path, output: &Path) -> Result<Code, Failed> {
-        let reduction = Reduction {
-            plan: &Plan {
-                mode: self.mode,
-                timers: self.timers,
-                ..Plan::of_trace(vec![self.subject.clone()], trace)
-            },
-            attempts: self.attempts,
-            checks_each_input: true,
-        };
-        reduction.shrink(output)
-    }
-}
 
 /// Like [`Shrinker`], for any run whose records all go to its first process.
 pub struct Reduction<'a> {

@@ -112,7 +112,7 @@ pub const MAX_TYPE_DEPTH: u32 = 32;
 /// How many words a value may take in place.
 pub const MAX_WIDTH_WORDS: u32 = 4096;
 /// How many fields, those of inner records included, a record may have.
-pub const MAX_PARTS: u32 = 4 * MAX_WIDTH_WORDS;
+pub(crate) const MAX_PARTS: u32 = 4 * MAX_WIDTH_WORDS;
 /// How many variants an enum may have: their number is a byte on the wire.
 pub const MAX_VARIANTS: usize = 256;
 /// How many types a program may have.

@@ -20,39 +20,6 @@ pub trait Observer: Any {
     fn touch(&mut self, _words: u64) {}
 }
 
-/// A point that was passed.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub struct Followed {
-    /// The name of the site.
-    pub site: &'static str,
-    /// The lane and position of the instruction that comes next, if one does.
-    pub position: Option<(u8, u32)>,
-    /// The words touched before the next point.
-    pub words: u64,
-}
-
-/// Keeps every point.
-impl Observer for Vec<Followed> {
-    fn point(
-        &mut self,
-        site: &'static str,
-        position: Option<(u8, u32)>,
-        _: &mut dyn FnMut() -> Vec<Group>,
-    ) {
-        self.push(Followed {
-            site,
-            position,
-            words: 0,
-        });
-    }
-
-    fn touch(&mut self, words: u64) {
-        if let Some(last) = self.last_mut() {
-            last.words += words;
-        }
-    }
-}
-
 thread_local! {
     static OBSERVER: RefCell<Option<Box<dyn Observer>>> = const { RefCell::new(None) };
 }

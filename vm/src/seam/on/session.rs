@@ -1,6 +1,6 @@
 //! What happens at points and touches, for the thread that runs the machine.
 
-use super::followed::{self, Followed, Observer};
+use super::followed::{self, Observer};
 use super::recording::{Point, Recording, Touch, is_whole};
 use super::visitor::{Change, Fault, Group, Place, Purpose, Visitor};
 use crate::base::check::Check;
@@ -86,16 +86,6 @@ pub fn recorded() -> Recording {
     RECORDING.with(|recording| std::mem::take(&mut *recording.borrow_mut()))
 }
 
-/// Starts to follow a run: its points alone, which is much faster than recording.
-pub fn follow() {
-    start_observing(Vec::<Followed>::new());
-}
-
-/// Ends following and gives the points.
-pub fn followed() -> Vec<Followed> {
-    stop_observing().unwrap_or_default()
-}
-
 /// Shows `observer` what the machine does in `run`, which must not start another session.
 pub fn observe<O: Observer, T>(observer: O, run: impl FnOnce() -> T) -> (O, T) {
     start_observing(observer);
@@ -138,23 +128,6 @@ pub fn injected() -> (bool, bool) {
 /// The last fault that happened, of this thread.
 pub fn drawn() -> Option<Fault> {
     DRAWN.get()
-}
-
-/// Goes on with the same plan's budget and without its faults, as for the messages that follow.
-pub fn go_on(budget: u64) {
-    STEP.set(0);
-    if OWED.get().is_none() {
-        MODE.set(Mode::Inject);
-        QUIET.set(budget);
-    }
-    PLAN.with(|plan| {
-        let mut plan = plan.borrow_mut();
-        plan.step = u64::MAX;
-        plan.budget = budget;
-        plan.faults.clear();
-        plan.again = false;
-        plan.second = None;
-    });
 }
 
 fn reset() {

@@ -272,4 +272,4 @@ impl<'v> Visitor<'v> {
 }
 
 /// The greatest length that a fault gives to a vector.
-pub const LONGEST: usize = 1 << 13;
+pub(crate) const LONGEST: usize = 1 << 13;

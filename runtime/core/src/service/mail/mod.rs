@@ -27,7 +27,7 @@ use pasc_vm::{Options, Value};
 pub use pasc_host::embedded::{MAIL_ADDRESS as ADDRESS, PROGRAM_ADDRESS};
 
 /// The queue of the messages that wait for room in the program's state.
-pub const ROOM: &str = "#room";
+pub(crate) const ROOM: &str = "#room";
 
 pub(crate) const BUILT: &[u8] = include_bytes!("mail.pascb");
 const DAMAGED: Damaged = Damaged("a stored message");
@@ -75,7 +75,7 @@ fn input<M: Message<Set = MailMessage> + Encode>(message: &M) -> Result<Vec<u8>,
 }
 
 /// Stores an output of the program.
-pub fn post(output: &Frame) -> Result<Vec<u8>, Damaged> {
+pub(crate) fn post(output: &Frame) -> Result<Vec<u8>, Damaged> {
     input(&PascPost {
         destination: queue_of(output.destination).as_bytes(),
         number: output.number,
@@ -85,12 +85,12 @@ pub fn post(output: &Frame) -> Result<Vec<u8>, Damaged> {
 }
 
 /// Asks for the next message to `self`.
-pub fn take() -> Result<Vec<u8>, Damaged> {
+pub(crate) fn take() -> Result<Vec<u8>, Damaged> {
     numbered(0, MailMessage::PascTake.fingerprint(), HOST, ADDRESS, &[])
 }
 
 /// Turns the reply to [`take`] into an input of the program.
-pub fn taken(reply: &[u8]) -> Result<Vec<u8>, Damaged> {
+pub(crate) fn taken(reply: &[u8]) -> Result<Vec<u8>, Damaged> {
     let reply = Frame::parse(reply).map_err(|_| DAMAGED)?;
     let message = PascPost::from_body(reply.body).ok_or(DAMAGED)?;
     let own = PROGRAM_ADDRESS.as_bytes();
@@ -98,7 +98,7 @@ pub fn taken(reply: &[u8]) -> Result<Vec<u8>, Damaged> {
 }
 
 /// Puts a message to `self` back until this queue has room.
-pub fn wait(queue: &str, message: &[u8]) -> Result<Vec<u8>, Damaged> {
+pub(crate) fn wait(queue: &str, message: &[u8]) -> Result<Vec<u8>, Damaged> {
     let message = Frame::parse(message).map_err(|_| DAMAGED)?;
     input(&PascWait {
         queue: queue.as_bytes(),
@@ -132,7 +132,7 @@ pub(crate) fn as_letter(output: &Frame) -> Result<Vec<u8>, Damaged> {
 }
 
 /// All stored letters in that form, the oldest first.
-pub fn letters(mail: &mut Machine) -> Result<Vec<u8>, Error> {
+pub(crate) fn letters(mail: &mut Machine) -> Result<Vec<u8>, Error> {
     let mut frames = Vec::new();
     for (cursor, letter) in takeover::stored_letters(mail)? {
         frames.extend(numbered(

@@ -324,7 +324,7 @@ impl Replica {
     }
 
     /// The steps since the last call. The first call starts to collect them.
-    pub fn take_steps(&mut self) -> Vec<Step> {
+    pub(crate) fn take_steps(&mut self) -> Vec<Step> {
         let [steps, _] = self.hosts.each_mut().map(|it| it.steps.replace(Vec::new()));
         let step = |(input, [call, time, commits]): StepWords| Step {
             call: (call != 0).then_some(call),

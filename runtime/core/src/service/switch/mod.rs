@@ -94,7 +94,7 @@ fn executable(activation: &[Activation; 2]) -> Result<(Program, Options), Error>
 }
 
 /// The switch that a state waits for, if any.
-pub fn pending(machine: &mut Machine) -> Result<Option<PendingSwitch>, Error> {
+pub(crate) fn pending(machine: &mut Machine) -> Result<Option<PendingSwitch>, Error> {
     let logged = module::bytes(machine, module::NEXT_VERSION)?;
     if logged.is_empty() {
         return Ok(None);
@@ -143,7 +143,7 @@ fn outcome(
 }
 
 /// Lets the old version go on. `orders` are two readings of the order to abort. Returns the redo records.
-pub fn abort(machine: &mut Machine, orders: [Option<Order>; 2]) -> Result<Vec<u8>, Error> {
+pub(crate) fn abort(machine: &mut Machine, orders: [Option<Order>; 2]) -> Result<Vec<u8>, Error> {
     let notices = twice("the program", |side| {
         match orders[side].map(|it| it.action) {
             Some(Action::Abort(problem)) => {
@@ -159,7 +159,7 @@ pub fn abort(machine: &mut Machine, orders: [Option<Order>; 2]) -> Result<Vec<u8
 }
 
 /// Prepares the switch that a state waits for. `has_memory` says whether the node could get that many more bytes.
-pub fn prepare(
+pub(crate) fn prepare(
     machine: &mut Machine,
     has_memory: &dyn Fn(usize) -> bool,
 ) -> Result<Prepared, Error> {
@@ -219,7 +219,7 @@ fn prepare_for(
 }
 
 /// What the switch that a state waits for does to its data, as lines for the log after the commit.
-pub fn story(machine: &mut Machine) -> Result<Vec<String>, Error> {
+pub(crate) fn story(machine: &mut Machine) -> Result<Vec<String>, Error> {
     let next = decode(&module::bytes(machine, module::NEXT_VERSION)?)?;
     let (Some(active), Some(schema)) = (active_version(machine)?, machine.schema()) else {
         return Ok(Vec::new());
@@ -273,7 +273,7 @@ impl InPlace {
     }
 
     /// Returns the redo records. After an error, the machine must not go on.
-    pub fn commit(self, machine: &mut Machine) -> Result<Vec<u8>, Error> {
+    pub(crate) fn commit(self, machine: &mut Machine) -> Result<Vec<u8>, Error> {
         let (program, options) = executable(&self.activation)?;
         let record = machine.switch(verified(&program)?, &options, self.record)?;
         Ok([record, activate(machine, &self.activation)?].concat())

@@ -100,7 +100,7 @@ impl<'p> Exact<'p> {
     }
 
     /// Takes the line of the next input.
-    pub fn input(&mut self, kind: Kind, line: &str, cause: Cause) -> Result<(), Problem> {
+    pub(crate) fn input(&mut self, kind: Kind, line: &str, cause: Cause) -> Result<(), Problem> {
         if let Some(input) = self.compare(line)? {
             self.begin(Step {
                 kind,

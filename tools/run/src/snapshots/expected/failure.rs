@@ -44,7 +44,7 @@ impl Failure {
     }
 
     /// The line that expects it. It has no place in the source, which any edit could move.
-    pub fn line(&self) -> String {
+    pub(crate) fn line(&self) -> String {
         let text = Json::from(if self.shows_value {
             readable(&self.cause)
         } else {

@@ -40,7 +40,7 @@ pub enum Library {
 
 impl Library {
     /// The number in the header of a file.
-    pub fn format(self) -> u32 {
+    pub(crate) fn format(self) -> u32 {
         match self {
             Library::Code => 4,
             Library::Digests => 5,
@@ -77,12 +77,12 @@ const INSTRUCTION_INDENT: &str = "         ";
 pub(crate) const MAX_FILE_BYTES: usize = 1 << 30;
 
 /// Reads a listing file, also one whose line endings a checkout on Windows has changed.
-pub fn read(path: &Path) -> std::io::Result<String> {
+pub(crate) fn read(path: &Path) -> std::io::Result<String> {
     pasc_traces::bounded::read_text(path, MAX_FILE_BYTES, "a listing")
 }
 
 /// The format that the header of a file names.
-pub fn format(file: &str) -> Option<u32> {
+pub(crate) fn format(file: &str) -> Option<u32> {
     file.split("---\n").nth(1).and_then(format_of)
 }
 

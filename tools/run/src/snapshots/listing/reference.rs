@@ -94,7 +94,7 @@ fn natives() -> impl Iterator<Item = Entry> {
 }
 
 /// All instructions, then all native functions. An instruction and a function can have the same name.
-pub fn entries() -> impl Iterator<Item = Entry> {
+pub(crate) fn entries() -> impl Iterator<Item = Entry> {
     instructions().chain(natives())
 }
 

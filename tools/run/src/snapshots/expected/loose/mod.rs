@@ -80,7 +80,7 @@ impl<'p> Loose<'p> {
     }
 
     /// Whether a difference has shown so far.
-    pub fn differs(&self) -> bool {
+    pub(crate) fn differs(&self) -> bool {
         self.rest.is_some() || self.checksums.is_some()
     }
 
