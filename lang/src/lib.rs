@@ -52,8 +52,8 @@ pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
 pub use source::{Location, MAX_SOURCE_BYTES, Position, SourceFile, Span};
 pub use syntax::dump_tokens;
-pub use testing::FROM_MIGRATION;
 pub use typed::MAX_REGISTERS;
+pub use typing::FROM_MIGRATION;
 pub use typing::{Tree, Trees};
 
 pub use pasc_vm::frame::MAX_ADDRESS_BYTES;

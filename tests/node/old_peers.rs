@@ -76,6 +76,14 @@ fn an_older_peer_is_refused_by_a_node_and_by_a_restore() {
     assert_eq!(node.stop(), Some(0));
     assert!(links.try_recv().is_err());
 
-    let ran = pasc(&["restore", &cluster, &backup, "--name", "p1", "--replace"]);
+    let ran = pasc(&[
+        "restore",
+        &cluster,
+        &backup,
+        "--name",
+        "p1",
+        "--replace",
+        "--rejoin",
+    ]);
     assert!(ran.code == 2 && ran.err.contains(ADVICE), "{}", ran.err);
 }

@@ -153,10 +153,12 @@ fn the_files_of_the_first_example_host_hold_its_notes() {
         assert!(matches!(handled, Ok(Handled::Done { .. })), "{handled:?}");
     }
     let expected = concat!(
-        r#"state { notes: {"!words": Note { content: Content.Words(["eins", "zwei", "三"]), owner: "p1", "#,
-        r#"tags: {}, urgent: true }, "größe": Note { content: Content.Number(-42), owner: "p1", "#,
-        r#"tags: {b"\xff\x00"}, urgent: false }}, history: ["début", "put größe", "put brief", "#,
-        r#""put !words", "put due"], last: some(("due", 5)), ticks: 2 }"#,
+        r#"state { notes: {"größe": Note { content: Content.Number(-42), owner: "p1", tags: {b"\xff\x00"}, urgent: false }, "#,
+        r#""!words": Note { content: Content.Words(["eins", "zwei", "三"]), owner: "p1", tags: {}, urgent: true }}, "#,
+        r#"history: ["début", "put größe", "put brief", "put !words", "put due"], last: some(("due", 5)), ticks: 2, "#,
+        r#"timer expire: {"größe": timer { deadline: 4704067200056929us, generation: 1 }, "#,
+        r#""!words": timer { deadline: 4704067201260948us, generation: 5 }}, "#,
+        r#"timer untag: {b"\xff\x00": timer { deadline: 4704067201861254us, generation: 7 }}, timer tick: {} }"#,
         "\n",
     );
     assert_eq!(state(&program, &mut process), expected);

@@ -48,7 +48,7 @@ fn released_projects_pass_unchanged_and_fail_after_an_edit() {
 #[test]
 fn the_macros_return_the_texts_of_the_release() {
     let released = |name: &str| content(&format!("{PROJECTS}/bills/{name}"));
-    let program = &format!("{PROJECTS}/bills/bills.pascb");
+    let program = &format!("{PROJECTS}/bills/bills.pasc");
     assert_eq!(
         Some(pasc_testing::listing!(program).as_str()),
         released("bills.pasc.listing").splitn(3, "---\n").last()

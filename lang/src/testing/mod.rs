@@ -47,6 +47,3 @@ pub fn literals(text: &str) -> Vec<(&str, Value)> {
     });
     found.collect()
 }
-
-/// The first setting of a test that starts before a migration. Its value is the number.
-pub const FROM_MIGRATION: &str = "from migration";

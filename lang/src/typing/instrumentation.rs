@@ -25,7 +25,7 @@ pub struct Extras {
     pub coverage: bool,
     /// Probes for the sides of the comparisons in tests.
     pub sides: bool,
-    /// The tests of the test files that the main file uses; see [`crate::testing::Joint`].
+    /// The tests of the test files that the main file uses; see `testing::Joint`.
     pub joint: bool,
 }
 

@@ -6,8 +6,10 @@ use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::testing::FROM_MIGRATION;
 use crate::typed::draft::{Checked, Migration};
+
+/// The first setting of a test that starts before a migration. Its value is the number.
+pub const FROM_MIGRATION: &str = "from migration";
 
 const LAST_NUMBER: u64 = 9_999;
 

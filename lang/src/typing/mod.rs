@@ -66,6 +66,7 @@ pub(crate) use builtin::built_in_functions;
 pub(crate) use checker::Checker;
 pub(crate) use inspect::{Inspector, Local, inspect};
 pub use instrumentation::Extras;
+pub use migration::FROM_MIGRATION;
 pub(crate) use test::LetCalls;
 pub use trees::{Tree, Trees};
 pub(crate) use uses::Meaning;

@@ -84,7 +84,7 @@ fn every_report_has_every_trace_and_listing() {
     assert_has(&ran.err, "never ran: 11, 17-18");
     let junit = project.read("junit.xml");
     for part in [
-        "tests=\"5\" failures=\"2\" errors=\"0\"",
+        "tests=\"5\" skipped=\"0\" failures=\"2\" errors=\"0\"",
         "name=\"traces/week.jsonl\"",
         "expected 5, got 6",
     ] {

@@ -72,7 +72,7 @@ fn skipped_snapshots_are_counted() {
         );
         assert_has(
             &desk.text("report.xml"),
-            r#"tests="2" failures="0" errors="0" skipped="2""#,
+            r#"tests="2" skipped="2" failures="0" errors="0""#,
         );
     }
     assert!(!desk.must("test --all").err.contains("skipped"));

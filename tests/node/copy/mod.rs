@@ -236,7 +236,7 @@ fn ask_directly(cluster: &Cluster, mut stream: impl Read + Write, forge: &str) -
     let saved = fs::read_to_string(cluster.data("n2/identity")).unwrap();
     let mut values = serde_json::Deserializer::from_str(&saved).into_iter::<serde_json::Value>();
     let identity = values.next().unwrap().unwrap();
-    let ask = serde_json::json!({"identity": identity, "to": forge, "source": "p1", "receiver": "p2", "note": []});
+    let ask = serde_json::json!({"identity": identity, "to": forge, "source": "p1", "receiver": "p2", "note": [], "takes_sparse": true});
     let ask = ask.to_string().into_bytes();
     stream
         .write_all(b"GET pasc:copy-1 HTTP/1.1\r\n\r\n")

@@ -9,7 +9,7 @@ use pasc_vm::Value;
 /// The folder of the module among the built-in files.
 pub const FOLDER: &str = "builtin:paxos/service";
 /// The file that the program uses, and then the files that it uses in turn.
-pub const FILES: [&str; 3] = ["crate::service.pasc", "pasc_calls.pasc", "pasc_mail.pasc"];
+pub const FILES: [&str; 3] = ["pasc_service.pasc", "pasc_calls.pasc", "pasc_mail.pasc"];
 
 /// The text of a program that also uses this file. The `use` goes to the end, so that all lines keep their numbers.
 pub fn with_use(text: &str, file: &str) -> String {

@@ -11,6 +11,10 @@ use pasc_vm::error::ErrorCode;
 use pasc_vm::types::TypeId;
 use std::path::Path;
 
+#[expect(
+    clippy::disallowed_methods,
+    reason = "these tests compare the two halves"
+)]
 fn read(file: &str) -> Option<String> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../servers/paxos/service");
     std::fs::read_to_string(folder.join(file)).ok()
@@ -156,7 +160,7 @@ fn both_halves_have_the_same_constants() {
     };
     for (name, address) in [("host", HOST), ("own_gateway", OWN_GATEWAY)] {
         assert_has(
-            "crate::service.pasc",
+            "pasc_service.pasc",
             format!("const {name}: address = {address:?}"),
         );
     }
@@ -181,14 +185,14 @@ fn both_halves_have_the_same_constants() {
         ("pasc_calls.pasc", "describe", DESCRIBE),
         ("pasc_calls.pasc", "mailbox", MAILBOX),
         ("pasc_calls.pasc", "acknowledge", ACKNOWLEDGE),
-        ("crate::service.pasc", "needs_log", NEEDS_LOG),
+        ("pasc_service.pasc", "needs_log", NEEDS_LOG),
         (
-            "crate::service.pasc",
+            "pasc_service.pasc",
             "out_of_fuel",
             ErrorCode::OutOfFuel as u64,
         ),
         (
-            "crate::service.pasc",
+            "pasc_service.pasc",
             "state_full",
             ErrorCode::StateFull as u64,
         ),

@@ -29,7 +29,7 @@ use crate::memory::state::StateCopy;
 
 /// The threaded dispatcher.
 #[derive(Debug)]
-pub(crate) enum Threaded {}
+pub enum Threaded {}
 
 impl Dispatcher for Threaded {
     #[inline(never)]

@@ -23,8 +23,8 @@ command line, run `pasc explain load_state`.
 ```
 
 A line with `|` is a statement of the source, and the instructions below it come from that statement. The name before `=` receives the result.
-[Listings](docs/learning/listings.md#read-the-code) explains the names of values, fields and labels. `pasc disasm` shows the same instructions with
-their registers, offsets and positions, and prints the result as the first operand.
+[Listings](docs/learning/listings.md#read-the-code) explains the names of values, fields and labels. `pasc disasm` shows each instruction twice:
+first with its position, registers and offsets and with the result as the first operand, and then as a listing has it.
 
 | term | meaning |
 | --- | --- |
