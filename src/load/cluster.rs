@@ -2,7 +2,7 @@
 
 use super::builtin;
 use super::sources::check_ending;
-use super::{Build, compiled, directory, runnable, service, unoptimised};
+use super::{Build, compiled, directory, runnable, service};
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
@@ -38,7 +38,7 @@ pub(crate) fn simulated(path: &Path, settings: &[String]) -> Result<pasc_sim::Cl
 #[cfg(feature = "sim")]
 pub(crate) fn compare(path: &Path, cluster: &mut pasc_sim::Cluster) -> Result<(), Failed> {
     let kinds = cluster.config.process.iter().zip(&cluster.kinds);
-    let builds = kinds.map(|(file, kind)| unoptimised(file.program.as_ref(), &kind.program));
+    let builds = kinds.map(|(file, kind)| super::unoptimised(file.program.as_ref(), &kind.program));
     let builds = builds.collect::<Result<_, _>>()?;
     let compared = cluster.compare_with(builds);
     compared.map_err(|error| Failed::in_file(path, error))

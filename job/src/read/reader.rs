@@ -32,10 +32,7 @@ impl<'p> Reader<'p> {
     }
 
     /// Another system's records go to the first process.
-    pub(crate) fn open_files(
-        mut files: Files,
-        processes: Vec<Whose<'p>>,
-    ) -> Result<Reader<'p>, Unusable> {
+    pub fn open_files(mut files: Files, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
         files.open = intake::shared(files.open);
         Ok(Reader {
             parsers: [

@@ -19,7 +19,7 @@ use super::{Program, released};
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
-pub(crate) const VERSION: u32 = 9;
+pub const VERSION: u32 = 9;
 /// The latest version for a program that uses only what 0.1.3 has.
 const FORMAT_8: u32 = 8;
 /// The latest version for a program that uses only what 0.1.2 has. That release must refuse all others; for example, it would mistake the
