@@ -36,10 +36,21 @@ fn answer(mut stream: TcpStream, http_status: &str) -> io::Result<bool> {
     Ok(stream.read(&mut buffer)? > 0)
 }
 
-/// A cluster whose node `p2` is the mock. Returns its file, and a channel that reports each link that has carried frames.
-fn cluster_with_mock(folder: &Path, http_status: &'static str) -> (String, Receiver<()>) {
+/// The file of a cluster with the nodes `p1` and `p2`, and the port of `p2`.
+fn cluster(folder: &Path) -> (String, u16) {
     let port = free_ports(2);
-    let listener = TcpListener::bind(("127.0.0.1", port + 1)).unwrap();
+    let program = "message Add {}\nstate { total: int = 0 }\non Add { total += 1 }\n";
+    file(folder, "p.pasc", program);
+    let cluster = format!(
+        "name = \"p\"\nnodes = {{ port = {port} }}\n\
+         [[process]]\nname = \"p\"\nprogram = \"p.pasc\"\ncount = 2\n"
+    );
+    (file(folder, "cluster.toml", cluster), port + 1)
+}
+
+/// Returns a channel that reports each link that has carried frames.
+fn start_mock(port: u16, http_status: &'static str) -> Receiver<()> {
+    let listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
     let (sender, links) = channel();
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
@@ -48,42 +59,43 @@ fn cluster_with_mock(folder: &Path, http_status: &'static str) -> (String, Recei
             }
         }
     });
-    let program = "message Add {}\nstate { total: int = 0 }\non Add { total += 1 }\n";
-    file(folder, "p.pasc", program);
-    let cluster = format!(
-        "name = \"p\"\nnodes = {{ port = {port} }}\n\
-         [[process]]\nname = \"p\"\nprogram = \"p.pasc\"\ncount = 2\n"
-    );
-    (file(folder, "cluster.toml", cluster), links)
+    links
 }
 
 #[test]
 fn a_peer_that_tells_its_identity_gets_a_link() {
-    let (cluster, links) = cluster_with_mock(&folder("supported_peer"), "200 OK");
+    let (cluster, port) = cluster(&folder("supported_peer"));
+    let links = start_mock(port, "200 OK");
     let _node = Running::start(&["node", &cluster, "--name", "p1"]);
     links.recv_timeout(Duration::from_secs(60)).unwrap();
 }
 
 #[test]
-fn an_older_peer_is_refused_by_a_node_and_by_a_restore() {
-    let folder = folder("old_peer");
-    let (cluster, links) = cluster_with_mock(&folder, "404 Not Found");
+fn a_node_refuses_an_older_peer() {
+    let (cluster, port) = cluster(&folder("old_peer"));
+    let links = start_mock(port, "404 Not Found");
     let node = Running::start(&["node", &cluster, "--name", "p1"]);
     node.wait_for(ADVICE);
-    let backup = text(&folder.join("p.backup"));
-    let ran = pasc(&["backup", &cluster, &backup, "--name", "p1"]);
-    assert_eq!(ran.code, 0, "{}", ran.err);
     assert_eq!(node.stop(), Some(0));
     assert!(links.try_recv().is_err());
+}
 
-    let ran = pasc(&[
-        "restore",
-        &cluster,
-        &backup,
-        "--name",
-        "p1",
-        "--replace",
-        "--rejoin",
-    ]);
+#[test]
+fn a_restore_refuses_to_work_beside_an_older_peer() {
+    let folder = folder("old_peer_of_restore");
+    let (cluster, port) = cluster(&folder);
+    let nodes = ["p1", "p2"].map(|name| Running::start(&["node", &cluster, "--name", name]));
+    let backup = text(&folder.join("p.backup"));
+    for command in [
+        &["status", &cluster, "--ready", "--wait", "60s"][..],
+        &["backup", &cluster, &backup],
+    ] {
+        let ran = pasc(command);
+        assert_eq!(ran.code, 0, "{}", ran.err);
+    }
+    assert_eq!(nodes.map(Running::stop), [Some(0); 2]);
+
+    start_mock(port, "404 Not Found");
+    let ran = pasc(&["restore", &cluster, &backup, "--name", "p1", "--replace"]);
     assert!(ran.code == 2 && ran.err.contains(ADVICE), "{}", ran.err);
 }
