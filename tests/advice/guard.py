@@ -9,7 +9,7 @@ from pathlib import Path
 
 from harness import ROOT
 
-SOURCES = ["runtime", "src/node", "src/load", "vm/src/storage"]
+SOURCES = ["job", "runtime", "src/node", "src/load", "vm/src/storage"]
 SOURCES += ["servers/paxos", "servers/simplekv", "servers/zookeeper"]
 VERBS = "clear|delete|discard|drop|erase|force|move|overwrite|purge|reset|remove|rename|replace|restore|roll back|start over|truncate|wipe"
 PHRASES = [

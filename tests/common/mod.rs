@@ -201,7 +201,7 @@ pub(crate) fn examples_with(file: &str) -> Vec<String> {
     names
 }
 
-/// The folder of an example or a server. Those of the servers in `examples/` hold only links, which a checkout may lack.
+/// The folder of an example or a server.
 pub(crate) fn home(name: &str) -> String {
     let is_server = root().join("servers").join(name).is_dir();
     format!("{}/{name}", if is_server { "servers" } else { "examples" })

@@ -51,9 +51,9 @@ class Served(Entries):
         assert status < 300, f"{message}: {status} {reply}"
         return reply and reply["body"]
 
-    def pasc(self, *arguments: object, code: int | None = 0) -> str:
+    def pasc(self, *arguments: object, code: int | None = 0, binary: str = PASC) -> str:
         """Runs a command in the member's directory, and returns all that it has printed."""
-        ran = subprocess.run([PASC, *map(str, arguments)], cwd=self.directory, capture_output=True, text=True)
+        ran = subprocess.run([binary, *map(str, arguments)], cwd=self.directory, capture_output=True, text=True)
         assert code in (None, ran.returncode), ran
         return ran.stdout + ran.stderr
 

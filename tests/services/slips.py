@@ -205,9 +205,9 @@ def staging(hosts, binary=None):
     copy = hosts.set(5, [5], own_id=1)
     with serving(original[:1]) as (first,):
         second = original[1].start()
-        first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s")
+        first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s", binary=first.binary)
         add(second)
-        first.pasc("backup", CLUSTER, copy.directory / "original", "--wait=120s")
+        first.pasc("backup", CLUSTER, copy.directory / "original", "--wait=120s", binary=first.binary)
         second.stop()
     with left_alone(second):
         copy.restore("original")
@@ -239,7 +239,7 @@ def released_addresses(hosts):
     subprocess.run([*first.command(), "--restore", saved], cwd=first.directory, check=True, capture_output=True)
     with serving([first]):
         second.start()
-        first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s")
+        first.pasc("members", CLUSTER, "add", 2, hosts.place(2), "--wait=120s", binary=old)
         second.wait()
         for member in (first, second):
             member.stop()
@@ -471,8 +471,8 @@ def upgrade(hosts):
         member.binary = old
     with serving(members) as (first, second, third):
         fourth.start()
-        second.pasc("members", CLUSTER, "add", 4, hosts.place(4), "--wait=120s")
-        remove(fourth.wait(), 1)
+        second.pasc("members", CLUSTER, "add", 4, hosts.place(4), "--wait=120s", binary=old)
+        fourth.wait().pasc("members", CLUSTER, "remove", 1, "--wait=120s", binary=old)
         first.stop()
         for member in (second, third, fourth):
             member.stop()

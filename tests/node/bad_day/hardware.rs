@@ -266,7 +266,7 @@ fn two_cores_give_the_answers_of_one() {
         .into_iter()
         .filter(|_| !lacks_cores())
     {
-        let example = text(&root().join("examples").join(name));
+        let example = text(&root().join(crate::common::home(name)));
         let (program, trace) = (
             format!("{example}/{name}.pasc"),
             format!("{example}/trace.jsonl"),
