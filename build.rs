@@ -10,6 +10,10 @@ const SERVERS: [&str; 3] = ["paxos", "simplekv", "zookeeper"];
 fn main() -> Result<(), Box<dyn Error>> {
     let root = PathBuf::from(std::env::var("CARGO_MANIFEST_DIR")?);
     name_build(&root);
+    if std::env::var("CARGO_CFG_TARGET_OS")? == "linux" {
+        // The binary records its checksum under this id, which not every linker adds by itself.
+        println!("cargo::rustc-link-arg-bins=-Wl,--build-id");
+    }
 
     let mut sources = Vec::new();
     for server in SERVERS {

@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """Flips one bit in the machine code of pasc before a run starts, and counts what happens in `hardened` and in `plain` mode.
 
-pasc takes the checksums of its code when it starts, so it cannot notice such a flip. This script measures that gap.
+The binary has run once, and so has recorded its checksum. With `--package`, it has the checksum of a package instead, and no cache.
 Callgrind lists the instructions that a run executes in each mode. Each flip hits one of them, in a copy of the binary. By default,
 all instructions are equally likely, however often they run. The script needs x86-64, valgrind and objdump.
 """
@@ -98,7 +98,7 @@ def run(binary: Path, mode: str) -> tuple[int | None, bytes]:
             code = subprocess.run(
                 command(binary, mode),
                 cwd=binary.parent,
-                env={},
+                env={"XDG_CACHE_HOME": str(binary.with_name("cache"))},
                 stdin=nothing,
                 stdout=stdout,
                 stderr=nothing,
@@ -143,6 +143,7 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--flips", type=int, default=1200, help="the number of flips in each mode")
     parser.add_argument("--min-count", type=int, default=1, help="hit only instructions that run at least this often")
+    parser.add_argument("--package", action="store_true", help="append the checksum, as the packages do")
     parser.add_argument("--seed", type=int, default=0)
     args = parser.parse_args()
     draw = random.Random(args.seed)
@@ -151,6 +152,11 @@ def main() -> int:
         folder.chmod(0o755)
         write_inputs(folder)
         binary = Path(shutil.copy(PASC, folder / "pasc"))
+        if args.package:
+            subprocess.run([ROOT / "packaging/stamp", binary], check=True)
+        else:
+            (folder / "cache").mkdir()
+            (folder / "cache").chmod(0o777)
         shutil.copy(ROOT / "tests/faults/run/till.pasc", folder)
         subprocess.run([binary, "build", "till.pasc"], cwd=folder, check=True, capture_output=True)
         elf = binary.read_bytes()

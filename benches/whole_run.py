@@ -26,7 +26,7 @@ WORKLOADS = {
     "trace": ("trace.jsonl", ["--state", "--param", "bonus=3"]),
     "CSV": ("rows.csv", [*EVENTS, "--output", "csv", "--skip-malformed"]),
     "gzip": ("events.jsonl.gz", [*EVENTS, "--output", "bodies"]),
-    "pipe": ("-", ["--as-service", "--skip-malformed"]),
+    "pipe": ("-", ["--skip-malformed"]),
 }
 # The columns of the table, each with the outcomes that it adds up.
 COLUMNS = {

@@ -2,7 +2,7 @@
 FROM rust:1.95-bookworm AS build
 WORKDIR /src
 COPY . .
-RUN cargo build --release --locked --bin pasc --no-default-features --features lua
+RUN cargo build --release --locked --bin pasc --no-default-features --features lua && packaging/stamp target/release/pasc
 
 FROM debian:bookworm-slim
 COPY --from=build /src/target/release/pasc /usr/local/bin/pasc

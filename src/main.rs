@@ -138,6 +138,7 @@ fn main() -> ExitCode {
     if std::env::args_os().nth(1).as_deref() == Some(pasc_inject::native::PROCESS.as_ref()) {
         return pasc_inject::native::serve();
     }
+    pasc_job::code_check::refuse_damaged_binary();
     let ended = match parse() {
         Ok((Cli { command, global }, matches)) => {
             global.apply();
@@ -157,7 +158,7 @@ fn main() -> ExitCode {
         Err(error) if error.use_stderr() => refuse(&error),
         Err(help) => output::print(help.to_string()).map(|()| Code::Done),
     };
-    ended.unwrap_or_else(|failed| failed.report()).into()
+    pasc_console::exit::end(ended.unwrap_or_else(|failed| failed.report()))
 }
 
 /// Parses the command line. A run does so once for each of its sides, so it first tries without building the other commands.

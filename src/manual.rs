@@ -4,8 +4,9 @@ use crate::cli::exit_codes;
 use clap::{Args, Command};
 use clap_mangen::Man;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::{print, whole_file};
+use pasc_console::output::print;
 use pasc_console::report::{count, say};
+use pasc_console::target::whole_file;
 use std::io;
 use std::path::PathBuf;
 

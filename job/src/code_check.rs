@@ -18,12 +18,25 @@ pub fn start() {
     static STARTED: Once = Once::new();
     STARTED.call_once(|| {
         if let Err(error) = watch() {
-            say(format!(
-                "warning: cannot check the machine code for flipped bits: {}",
-                pasc_traces::reason(&error)
-            ));
+            warn(&error);
         }
     });
+}
+
+/// Ends the process if its file was damaged before it started. Call this first.
+pub fn refuse_damaged_binary() {
+    match pasc_host::code::damage_before_start() {
+        Ok(None) => {}
+        Ok(Some(damage)) => exit::trap(&format!("corruption detected: {damage}")),
+        Err(error) => warn(&error),
+    }
+}
+
+fn warn(error: &io::Error) {
+    let reason = pasc_traces::reason(error);
+    say(format!(
+        "warning: cannot check the machine code for flipped bits: {reason}"
+    ));
 }
 
 fn watch() -> io::Result<()> {
@@ -37,7 +50,7 @@ fn watch() -> io::Result<()> {
     };
     let repeat = move || {
         if let Err(finding) = checker.watch(&|| (), rest) {
-            exit::trap(&failure(finding).text);
+            exit::abort(&failure(finding));
         }
     };
     thread::Builder::new()
@@ -58,13 +71,15 @@ pub fn check() -> Result<(), Failed> {
 }
 
 fn failure(finding: Finding) -> Failed {
-    let text = match finding {
-        Finding::Changed(change) => format!(
-            "corruption detected: {change}, so all results so far are doubtful\n   = the system may keep the damaged page in its cache; reinstall that file or reboot, and then run this again"
+    match finding {
+        Finding::Changed(change) => Failed::new(
+            Code::Trap,
+            format!(
+                "corruption detected: {change}, so all results so far are doubtful\n   = the system may keep the damaged page in its cache; reinstall that file or reboot, and then run this again"
+            ),
         ),
-        Finding::Unreadable(error) => format!(
+        Finding::Unreadable(error) => Failed::io(format!(
             "the check of the machine code has failed, so all results so far are doubtful: {error}"
-        ),
-    };
-    Failed::new(Code::Trap, text)
+        )),
+    }
 }

@@ -1,47 +1,79 @@
 //! Decides what a [`Doubt`] does to a run. One tally feeds the messages, the statistics and the exit code.
 
+use crate::allowance::Allowance;
 use crate::job::Job;
+use crate::options::DoubtArgs;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::doubt::{Cause, Doubt};
 use std::collections::BTreeMap;
+use std::path::{Path, PathBuf};
 
 /// Further doubts with the same cause are only counted.
 const MAX_SHOWN: u64 = 10;
 
+/// The first doubt that is not allowed fails the run.
 #[derive(Clone, Default)]
 pub struct Policy {
-    /// Whether the first doubt that is not allowed fails the run.
-    pub is_strict: bool,
-    pub(crate) allowed: Vec<Cause>,
-    /// Whether advice names the keys of a job file instead of options.
-    pub(crate) names_keys: bool,
+    allowed: Vec<Allowance>,
+    /// That of the job file, if there is one. Advice then names keys instead of options.
+    folder: Option<PathBuf>,
 }
 
 impl Policy {
     pub(crate) fn of(job: &Job) -> Policy {
-        let args = &job.args.recorded;
-        let is_allowed = |cause: &Cause| {
-            args.allow.iter().any(|name| name == cause.name())
-                || *cause == Cause::Malformed && args.schedule.skip_malformed
-        };
         Policy {
-            is_strict: args.strict || job.file.is_some(),
-            allowed: Cause::ALL.iter().copied().filter(is_allowed).collect(),
-            names_keys: job.file.is_some(),
+            folder: job.file.as_ref().map(|file| file.with_file_name("")),
+            ..Policy::allowing(&job.args.recorded.doubts)
         }
     }
 
-    pub fn allows(&self, cause: Cause) -> bool {
-        self.allowed.contains(&cause)
+    pub fn allowing(args: &DoubtArgs) -> Policy {
+        let malformed = args.skip_malformed.then_some(Cause::Malformed.name());
+        let entries = args.allow.iter().map(String::as_str).chain(malformed);
+        Policy {
+            allowed: entries.flat_map(Allowance::parse).collect(),
+            folder: None,
+        }
     }
 
-    pub(crate) fn fails_on(&self, cause: Cause) -> bool {
-        self.is_strict && !self.allows(cause)
+    /// For a run that only answers a question, because a doubt must not keep anybody from looking for its cause.
+    pub fn allow_all_that_read(&mut self) {
+        let others = Cause::ALL
+            .iter()
+            .filter(|cause| **cause != Cause::Malformed);
+        self.allowed
+            .extend(others.map(|&cause| Allowance { cause, place: None }));
+    }
+
+    pub fn allows(&self, doubt: &Doubt) -> bool {
+        let folder = self.folder.as_deref().unwrap_or(Path::new(""));
+        self.allowed.iter().any(|it| it.covers(doubt, folder))
+    }
+
+    pub fn allows_everywhere(&self, cause: Cause) -> bool {
+        self.allowed
+            .iter()
+            .any(|it| it.cause == cause && it.place.is_none())
+    }
+
+    pub fn allows_somewhere(&self, cause: Cause) -> bool {
+        self.allowed.iter().any(|it| it.cause == cause)
+    }
+
+    /// Fails unless the doubt is allowed.
+    pub fn judge(&self, doubt: &Doubt) -> Result<(), Failed> {
+        if self.allows(doubt) {
+            return Ok(());
+        }
+        let Doubt { cause, text } = doubt;
+        let offer = format!("`--allow {}` {}", cause.name(), cause.effect());
+        let text = format!("{text}\n   = {offer}{}", Allowance::narrower(*cause));
+        Err(Failed::new(code_of(*cause), text))
     }
 
     pub(crate) fn respell(&self, message: String) -> String {
-        if self.names_keys {
+        if self.folder.is_some() {
             crate::file::keys::respell(&message)
         } else {
             message
@@ -49,19 +81,13 @@ impl Policy {
     }
 }
 
-/// The end of a run that does not allow this doubt.
-pub(crate) fn failure(doubt: &Doubt) -> Failed {
-    let code = match doubt.cause {
+/// The exit code of a run that a doubt has failed.
+pub(crate) fn code_of(cause: Cause) -> Code {
+    match cause {
         Cause::Failed => Code::Runtime,
         Cause::Refused | Cause::Malformed => Code::Io,
         _ => Code::Found,
-    };
-    let text = format!(
-        "{}\n   = if the result is right all the same, `--allow {}` accepts this",
-        doubt.text,
-        doubt.cause.name()
-    );
-    Failed::new(code, text)
+    }
 }
 
 /// The doubts of a run, by cause.
@@ -75,10 +101,6 @@ struct Count {
 }
 
 impl Tally {
-    pub(crate) fn is_empty(&self) -> bool {
-        self.0.is_empty()
-    }
-
     /// Counts a doubt that is not worth showing.
     pub(crate) fn count(&mut self, cause: Cause) {
         self.0.entry(cause).or_default().all += 1;

@@ -2,7 +2,6 @@
 
 use crate::options::files::FileArgs;
 use crate::options::printing::{Format, PrintArgs};
-use crate::options::schedule::TimersBy;
 use crate::options::{HistoryArgs, JobArgs};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
@@ -67,19 +66,6 @@ impl Job {
     /// Whether any input holds another system's records.
     pub fn is_foreign(&self) -> bool {
         self.inputs.iter().any(|input| input.args.is_foreign())
-    }
-
-    pub fn is_service(&self) -> bool {
-        let schedule = &self.args.recorded.schedule;
-        schedule.as_service || schedule.advance.is_some() || self.is_foreign()
-    }
-
-    pub fn usual_timers(&self) -> TimersBy {
-        if self.is_service() {
-            TimersBy::Auto
-        } else {
-            TimersBy::Trace
-        }
     }
 
     /// The address and the program file of each process.

@@ -9,11 +9,12 @@
 //!
 //! This crate is internal to pasc, and has no stable API.
 
+mod allowance;
 pub mod code_check;
-mod commit;
 pub mod doubts;
 pub mod feed;
 pub mod file;
+mod formulas;
 pub mod job;
 pub mod limits;
 pub mod machine;

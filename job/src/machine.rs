@@ -5,6 +5,7 @@ use pasc_host::any_mode::AnyMode;
 use pasc_host::config::ModeName;
 use pasc_host::machine::{Machine, Restoring, Saved, verified};
 use pasc_host::timers::Timers;
+use pasc_traces::literal::error_text;
 use pasc_traces::{Record, Whose, jsonl};
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::process::{Failure, Handled, Location, Options, Owner, StartError};
@@ -15,7 +16,7 @@ use pasc_vm::{Program, Value, timer};
 
 /// The most messages and timers that may follow from one line of a trace or one step of a test. A timer can set
 /// itself again forever.
-pub const MAX_CONSEQUENCES: u64 = 100_000;
+pub const MAX_CONSEQUENCES: u64 = 1_000_000;
 
 /// A program with the options of its process.
 #[derive(Clone)]
@@ -197,11 +198,14 @@ pub fn start_before(first: Option<&Record>) -> Option<Record> {
 
 /// A failure that ends the run.
 pub fn ended(place: &str, failure: &Failure) -> Failed {
-    let code = match failure {
-        Failure::Error(_) => Code::Runtime,
-        Failure::Trap(_) | Failure::Stopped => Code::Trap,
-    };
-    Failed::new(code, format!("{place}: {failure}"))
+    match failure {
+        Failure::Error(error) => {
+            Failed::new(Code::Runtime, format!("{place}: {}", error_text(error)))
+        }
+        Failure::Trap(_) | Failure::Stopped => {
+            Failed::new(Code::Trap, format!("{place}: {failure}"))
+        }
+    }
 }
 
 /// Why a process did not start, with the code that this has.

@@ -11,9 +11,9 @@ use crate::printer::{Printer, Printing};
 use crate::read::find_message;
 use crate::state::Carried;
 use pasc_console::exit::Failed;
-use pasc_console::file_kind::FileKind;
-use pasc_console::output::{names_descriptor, protect_inputs};
+use pasc_console::file_kind::{FileKind, holds_trace};
 use pasc_console::sum::Sum;
+use pasc_console::target::{names_descriptor, protect_inputs};
 use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
 use pasc_traces::Whose;
@@ -32,9 +32,8 @@ pub struct Plan {
     /// The limits that the user has set, which therefore do not grow.
     pub fixed_limits: Vec<String>,
     pub reading: Reading,
-    pub timers: TimersBy,
-    /// Whether messages to `self` and late inputs are handled.
-    pub is_service: bool,
+    /// `None` leaves it to the trace.
+    pub timers: Option<TimersBy>,
     /// The time that passes after the last input.
     pub advance_us: u64,
     /// The number of inputs after which the run stops.
@@ -49,6 +48,8 @@ pub struct Plan {
     pub stdout: Printing,
     pub results: Vec<ResultFile>,
     pub delivery: Delivery,
+    /// Whether a result may replace a file that holds something else.
+    pub replaces: bool,
     pub reports: Reports,
 }
 
@@ -57,6 +58,8 @@ pub struct ResultFile {
     pub(crate) printing: Printing,
     /// If its name has the number of the run: its name in the next run.
     pub(crate) successor: Option<PathBuf>,
+    /// And its name in the run before.
+    pub(crate) predecessor: Option<PathBuf>,
 }
 
 impl ResultFile {
@@ -88,9 +91,9 @@ impl ResultFile {
     }
 
     /// Refuses to replace a file that holds something else than earlier results.
-    pub(crate) fn protect(&self, subjects: &[Subject]) -> Result<(), Failed> {
+    pub(crate) fn protect(&self, plan: &Plan) -> Result<(), Failed> {
         let mut fields = Vec::new();
-        for Subject { program, .. } in subjects {
+        for Subject { program, .. } in &plan.subjects {
             let records = self
                 .printing
                 .only
@@ -100,8 +103,11 @@ impl ResultFile {
             fields.extend(all.map(|field| field.name.as_str()));
         }
         protect_inputs(&self.path)?;
+        if plan.replaces && !holds_trace(&self.path) {
+            return Ok(());
+        }
         FileKind::Results(&fields).protect(&self.path).map_err(|mut failed| {
-            failed.text += "\n   = if it holds results with other columns, which you no longer need, move it away";
+            failed.text += "\n   = if it holds results with other columns or notes, which you no longer need, move it away, or add `--replace` once";
             failed
         })
     }
@@ -136,8 +142,7 @@ impl Plan {
             repairs: false,
             fixed_limits: Vec::new(),
             reading: Reading::of_trace(trace),
-            timers: TimersBy::Trace,
-            is_service: false,
+            timers: None,
             advance_us: 0,
             until: None,
             resumed_at: None,
@@ -147,6 +152,7 @@ impl Plan {
             stdout: Printing::default(),
             results: Vec::new(),
             delivery: Delivery::Print,
+            replaces: false,
             reports: Reports::default(),
         }
     }
@@ -166,7 +172,7 @@ impl Plan {
             let printing = Printing {
                 format,
                 only,
-                looks: print.looks(&programs, job.file.is_some())?,
+                looks: print.looks(&programs)?,
                 keeps_formulas: print.no_escape,
                 has_checksums: print.checksums,
             };
@@ -176,6 +182,7 @@ impl Plan {
             Ok(ResultFile {
                 path: output.file.clone(),
                 successor: None,
+                predecessor: None,
                 printing: printing(output.format, vec![output.message.clone()], &output.args)?,
             })
         });
@@ -190,8 +197,8 @@ impl Plan {
             mode,
             repairs: job.args.protection.repair && mode != ModeName::Plain,
             fixed_limits: Vec::from_iter(args.program.limit.iter().map(|(name, _)| name.clone())),
-            timers: args.schedule.timers.unwrap_or(job.usual_timers()),
-            is_service: job.is_service(),
+            timers: (args.schedule.advance.as_ref().map(|_| TimersBy::Auto))
+                .or(args.schedule.timers),
             advance_us: args.schedule.advance.as_deref().map_or(Ok(0), advance_us)?,
             until: args.schedule.until,
             resumed_at: None,
@@ -202,6 +209,7 @@ impl Plan {
             results: results.collect::<Result<_, Failed>>()?,
             reading: reading(job, &programs)?,
             delivery: Delivery::Print,
+            replaces: false,
             reports: Reports::default(),
             subjects,
         })

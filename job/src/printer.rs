@@ -69,6 +69,7 @@ impl<'a> Printer<'a> {
                 Format::Bodies => Some(Lines::Bodies),
                 Format::Csv => Some(Lines::Csv {
                     escapes_formulas: !printing.keeps_formulas,
+                    escapes_quotes: !printing.keeps_formulas || printing.has_checksums,
                 }),
                 Format::Frames => None,
             },

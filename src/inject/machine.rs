@@ -4,8 +4,8 @@ use super::mutation;
 use super::print::{LISTED, command, exit_code, failed, in_each_mode, say_outcome, write_reports};
 use crate::cli::inject::{InjectArgs, Level};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output;
 use pasc_console::report::{aligned, count_grouped, say};
+use pasc_console::target::whole_file;
 use pasc_inject::{Check, MessageReport, Outcome, PRESETS, Report, Settings, Workload, grouped};
 use pasc_traces::near::did_you_mean;
 use std::time::Instant;
@@ -91,7 +91,7 @@ fn campaign(args: &InjectArgs, workload: &Workload, settings: &Settings) -> Resu
     write_reports(args, &reports)?;
     if let Some(path) = &args.html {
         let page = pasc_inject::page(workload, &reports, &command);
-        output::whole_file(path, page.as_bytes())?;
+        whole_file(path, page.as_bytes())?;
     }
     Ok(ended(&reports))
 }

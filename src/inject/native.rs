@@ -4,9 +4,9 @@ use super::print::{self, LISTED, command, exit_code, say_outcome, write_reports}
 use crate::cli::inject::InjectArgs;
 use crate::load;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output;
 use pasc_console::progress::Shared;
 use pasc_console::report::{aligned, count_grouped, say};
+use pasc_console::target::whole_file;
 use pasc_inject::native::{NativeError, Only, Part, Preset, Progress, Report, Settings, Target};
 use pasc_inject::{ModeName, Outcome, Workload, WorkloadInput, grouped};
 use pasc_traces::near::did_you_mean;
@@ -64,7 +64,7 @@ pub(super) fn inject(
         let pages: Vec<_> = reports.iter().map(Report::for_page).collect();
         let command = format!("{} --level native", command(args));
         let page = pasc_inject::page(&workload, &pages, &command);
-        output::whole_file(path, page.as_bytes())?;
+        whole_file(path, page.as_bytes())?;
     }
     let is_silent = reports.iter().any(|report| report.counts.sdc > 0);
     Ok(exit_code(is_silent))

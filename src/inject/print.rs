@@ -2,9 +2,9 @@
 
 use crate::cli::inject::InjectArgs;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output;
 use pasc_console::progress::Shared;
 use pasc_console::report::{quoted, say};
+use pasc_console::target::whole_file;
 use pasc_inject::{CampaignError, Outcome, Progress, Settings};
 use serde::Serialize;
 use std::path::{Path, PathBuf};
@@ -90,7 +90,7 @@ pub(super) fn write_json(args: &InjectArgs, report: &impl Serialize) -> Result<(
     };
     let text = serde_json::to_string_pretty(report);
     let text = text.map_err(|error| Failed::file(path.display(), error))?;
-    output::whole_file(path, text.as_bytes())
+    whole_file(path, text.as_bytes())
 }
 
 /// Writes a single report as an object, and several as an array.

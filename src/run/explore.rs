@@ -5,11 +5,14 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
 use pasc_console::report::{count_grouped, say};
+use pasc_job::file::with_settings_of_job;
 use pasc_job::machine::Subject;
+use pasc_job::options::ProgramArgs;
 use pasc_run::cli::assignment;
-use pasc_run::cli::process::params;
+use pasc_run::cli::process::{limits, params};
 use pasc_run::coverage::Coverage;
 use pasc_run::explore::{Explorer, Scope};
+use pasc_traces::literal::error_text;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::natives::Native;
 use pasc_vm::process::Options;
@@ -26,6 +29,9 @@ pub(crate) struct ExploreArgs {
     /// Number of inputs to try; fewer if the handlers are slow
     #[arg(long, default_value_t = 200_000, value_name = "COUNT")]
     count: u64,
+    /// Accept runtime errors, and look only for broken invariants
+    #[arg(long, value_name = "CAUSE", value_parser = ["failed"])]
+    allow: Option<String>,
     #[command(flatten)]
     inputs: InputArgs,
 }
@@ -65,8 +71,16 @@ pub(crate) fn subject(
     given: &[(String, String)],
 ) -> Result<Subject, Failed> {
     let program = load::with_coverage(path, load::Build::Optimised)?;
+    let mut settings = ProgramArgs {
+        param: given.to_vec(),
+        ..ProgramArgs::default()
+    };
+    with_settings_of_job(&mut settings, path, None)?
+        .iter()
+        .for_each(say);
     let options = Options {
-        params: params(&program, given)?,
+        params: params(&program, &settings.param)?,
+        limits: limits(&settings.limit)?,
         ..Options::reproducible(&load::own_address(own, path)?)
     };
     Ok(Subject {
@@ -91,15 +105,24 @@ pub(crate) fn explore(args: &ExploreArgs) -> Result<Code, Failed> {
         print(violation.test(&subject, args.inputs.own.is_some()))?;
         return Ok(Code::Found);
     }
+    let mut code = Code::Done;
     for error in &found.errors {
         // An `assert` with a message is how a program refuses a call.
         let is_refusal = error.code == ErrorCode::Assertion
             && !error.values.is_empty()
             && !error.message.is_empty()
             && error.place.contains(".pasc:");
-        if !is_refusal {
-            say(format!("warning: {error}\n"));
-        }
+        let severity = match error.code {
+            _ if is_refusal => continue,
+            // The search tries the largest numbers on purpose, and any sum of those overflows.
+            ErrorCode::Overflow => "note",
+            _ if args.allow.is_some() => "warning",
+            _ => {
+                code = Code::Runtime;
+                "error"
+            }
+        };
+        say(format!("{severity}: {}\n", error_text(error)));
     }
     if program.calls(Native::Reach) {
         let mut coverage = Coverage::default();
@@ -116,5 +139,9 @@ pub(crate) fn explore(args: &ExploreArgs) -> Result<Code, Failed> {
             "tried {tried}, but the program has no `invariant` to check"
         )),
     }
-    Ok(Code::Done)
+    if code == Code::Done {
+        return Ok(code);
+    }
+    let text = "some inputs cause runtime errors; refuse those with `assert CONDITION, \"why\"`, or accept the errors with `--allow failed`";
+    Err(Failed::new(code, text))
 }

@@ -2,7 +2,8 @@
 
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::{print, whole_file};
+use pasc_console::output::print;
+use pasc_console::target::whole_file;
 use pasc_inject::profile::{By, Profile};
 use pasc_run::cli::PROGRAM;
 use pasc_run::cli::mode::{self, ModeName};

@@ -9,7 +9,7 @@ use std::path::Path;
 
 /// Exits as soon as the run has ended. The return addresses on the stack are old by then, and a damaged one could start the run again.
 pub(crate) fn run(args: &RunArgs, parse: ParseAgain) -> Result<Code, Failed> {
-    std::process::exit(pasc_run::cli::run::run(args, parse, &Node)? as i32)
+    pasc_console::exit::end(pasc_run::cli::run::run(args, parse, &Node)?)
 }
 
 pub(crate) struct Node;

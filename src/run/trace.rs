@@ -4,15 +4,18 @@ use super::explore::{INPUTS_BEFORE_TRACE, InputArgs};
 use crate::load;
 use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::output::begin_records;
 use pasc_console::report::say;
 use pasc_host::Span;
+use pasc_job::doubts::Policy;
 use pasc_job::feed::{Reading, Source};
-use pasc_run::cli::PROGRAM;
 use pasc_run::cli::files::FileArgs;
 use pasc_run::cli::mode::{self, ModeName};
+use pasc_run::cli::outputs::ReplaceArgs;
 use pasc_run::cli::run::{ReplayArgs, Studied};
+use pasc_run::cli::{DoubtArgs, PROGRAM};
 use pasc_run::explore::{Explorer, Walk};
-use pasc_run::trace::{Generator, Reduction, compare, convert_files, verify_files};
+use pasc_run::trace::{Generator, Reduction, compare, convert, verify};
 use pasc_traces::Whose;
 use std::path::{Path, PathBuf};
 
@@ -46,12 +49,10 @@ pub(crate) struct ConvertArgs {
     /// Address of the process [default: the program's file name without its extension]
     #[arg(long = "self", value_name = "ADDRESS")]
     own: Option<String>,
-    /// Skip malformed records with a warning, instead of stopping
-    #[arg(long)]
-    skip_malformed: bool,
-    /// Fail after a doubt about the input, such as a wrong checksum, and keep the old OUTPUT
-    #[arg(long)]
-    strict: bool,
+    #[command(flatten)]
+    doubts: DoubtArgs,
+    #[command(flatten)]
+    _replace: ReplaceArgs,
     /// Read this file after INPUT; can be repeated
     #[arg(long, value_name = "FILE")]
     trace: Vec<PathBuf>,
@@ -80,7 +81,7 @@ pub(crate) struct GenerateArgs {
     /// Trace to write; `-` writes to stdout
     #[arg(value_name = "OUTPUT")]
     output: PathBuf,
-    /// Number of inputs: messages, timers and the start
+    /// Number of records: messages, and the start
     #[arg(long, default_value_t = 100, value_name = "COUNT")]
     count: u64,
     /// Average time between two messages, such as `5m`; a bare number is microseconds [default: 1ms, and some long pauses]
@@ -89,6 +90,8 @@ pub(crate) struct GenerateArgs {
     /// Write only messages with random values, without running the program
     #[arg(long)]
     random: bool,
+    #[command(flatten)]
+    _replace: ReplaceArgs,
     #[command(flatten)]
     inputs: InputArgs,
 }
@@ -132,10 +135,16 @@ pub(crate) struct ShrinkArgs {
     #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]
     seed: Option<u64>,
     #[command(flatten)]
+    _replace: ReplaceArgs,
+    #[command(flatten)]
     run: Box<ReplayArgs>,
 }
 
 pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
+    // An empty trace is a whole one too.
+    if matches!(command, TraceCommand::Convert(args) if args.output == Path::new("-")) {
+        begin_records();
+    }
     match command {
         TraceCommand::Generate(args) => generate(args),
         TraceCommand::Verify(args) => {
@@ -146,7 +155,12 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
                 seed: None,
             };
             let (_, plan) = studied.plan(ModeName::Hardened, load::program)?;
-            verify_files(plan.subjects[0].whose(), &plan.reading, args.json)
+            verify(
+                plan.subjects[0].whose(),
+                &plan.reading,
+                &plan.policy,
+                args.json,
+            )
         }
         TraceCommand::Convert(args) => with_program(&args.program, &args.own, |whose| {
             let source = Source {
@@ -163,12 +177,11 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
                 ..Reading::default()
             };
             pasc_job::code_check::start();
-            convert_files(
+            convert(
                 whose,
                 &reading,
                 &args.output,
-                args.skip_malformed,
-                args.strict,
+                &Policy::allowing(&args.doubts),
             )
         }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {

@@ -14,9 +14,9 @@ mod service;
 use crate::load::cluster;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::whole_file;
 use pasc_console::progress::Shared;
 use pasc_console::report::{count_grouped, quoted, say};
+use pasc_console::target::whole_file;
 use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_sim::campaign::Seeds;
 use pasc_sim::{Cluster, Report, Scenario, Settings, Span};
@@ -87,6 +87,8 @@ pub(crate) struct SimArgs {
     /// Record all inputs of the process ADDRESS during the first run in FILE, as a trace for `pasc run`
     #[arg(long, value_name = "ADDRESS=FILE", value_parser = |it: &str| pasc_run::cli::placement(it).or(Err("expected ADDRESS=FILE")))]
     pub(crate) record: Option<(String, String)>,
+    #[command(flatten)]
+    _replace: pasc_run::cli::outputs::ReplaceArgs,
     /// With `--record`: also write the messages sent by the recorded process to FILE, for `pasc run --expect`
     #[arg(long, value_name = "FILE", requires = "record")]
     pub(crate) record_outputs: Option<PathBuf>,

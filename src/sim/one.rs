@@ -3,8 +3,8 @@
 use super::SimArgs;
 use super::report;
 use pasc_console::exit::Failed;
-use pasc_console::output::whole_file;
 use pasc_console::report::{quoted, say};
+use pasc_console::target::whole_file;
 use pasc_run::cli::process::run_command;
 use pasc_sim::campaign::on_a_deep_stack;
 use pasc_sim::log::Log;

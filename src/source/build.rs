@@ -3,8 +3,8 @@
 use crate::load;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::{protect_program, whole_file};
 use pasc_console::report::say;
+use pasc_console::target::{protect_program, whole_file};
 use pasc_run::cli::optimise::OptimiseArgs;
 use pasc_traces::shown;
 use std::path::PathBuf;

@@ -17,7 +17,7 @@ pub(crate) struct CheckArgs {
 
 pub(crate) fn check(args: &CheckArgs) -> Result<Code, Failed> {
     match &args.upgrade.upgrade {
-        Some(old) => upgrade::check(old, &args.programs.files, &args.upgrade),
+        Some(old) => upgrade::check(old, &args.programs.paths.all(), &args.upgrade),
         None => check::check(&args.programs, &Node),
     }
 }

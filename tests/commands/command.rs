@@ -208,13 +208,16 @@ fn check_and_test_take_the_programs_of_a_folder() {
 }
 
 #[test]
-fn a_runtime_error_ends_with_3_after_the_rest_of_the_trace() {
+fn a_runtime_error_ends_the_run_with_3_unless_it_is_allowed() {
     let folder = folder("command_runtime");
     let program = file(&folder, "failing.pasc", FAILING);
     let trace = file(&folder, "trace.jsonl", add(5) + &add(i64::MAX) + &add(7));
     for mode in crate::common::MODES {
-        let ran = pasc(&["run", &program, "--trace", &trace, "--mode", mode]);
-        assert_eq!(ran.code, 3, "{}", ran.err);
+        let run = ["run", &program, "--trace", &trace, "--mode", mode];
+        let stopped = pasc(&run);
+        assert_eq!((stopped.code, stopped.out.lines().count()), (3, 1));
+        let ran = pasc(&[&run[..], &["--allow", "failed"]].concat());
+        assert_eq!(ran.code, 0, "{}", ran.err);
         let totals: Vec<bool> = ran
             .out
             .lines()
@@ -272,7 +275,7 @@ fn an_invariant_that_does_not_hold_ends_the_run_with_1() {
         ran.err
     );
     assert!(ran.err.contains("total = 2005"), "{}", ran.err);
-    assert_eq!(pasc(&["run", &program, "--trace", &trace]).code, 0);
+    assert_eq!(pasc(&["run", &program, "--trace", &trace]).code, 1);
 }
 
 #[test]

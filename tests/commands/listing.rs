@@ -336,7 +336,7 @@ fn a_program_that_does_not_compile_is_counted() {
     assert_eq!(ran.code, 1, "{}", ran.err);
     assert!(
         ran.summary()
-            .ends_with(" 0 failed, 1 file could not be tested"),
+            .ends_with(" 0 failed, 1 file could not be tested, so no trace or listing was checked"),
         "{}",
         ran.err
     );

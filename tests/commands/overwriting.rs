@@ -124,8 +124,13 @@ fn an_output_replaces_only_an_empty_file_or_its_own_kind() {
             assert_eq!(read(path).unwrap(), text.as_bytes(), "{args}{name}");
         }
         let own = file(&folder, "own", "");
-        for _ in 0..2 {
-            let ran = pasc_in(&folder, &format!("{args}own"));
+        let writes_trace = args.starts_with("trace") || args.contains("--record ");
+        for is_again in [false, true] {
+            let mut ran = pasc_in(&folder, &format!("{args}own"));
+            if is_again && writes_trace {
+                assert_has(&ran.err, "add `--replace`");
+                ran = pasc_in(&folder, &format!("{args}own --replace"));
+            }
             assert_eq!(ran.code, 0, "{args}: {}", ran.err);
             assert!(!read(&own).unwrap().is_empty(), "{args}");
         }
@@ -140,7 +145,7 @@ fn an_output_replaces_only_an_empty_file_or_its_own_kind() {
 }
 
 #[test]
-fn results_replace_a_file_that_has_mostly_their_fields() {
+fn results_replace_a_file_that_has_only_their_fields() {
     let folder = folder("overwriting_results");
     let may_replace = |(name, text): (&str, &str)| {
         let results = FileKind::Results(&["customer", "total", "address"]);
@@ -149,9 +154,13 @@ fn results_replace_a_file_that_has_mostly_their_fields() {
             .is_ok()
     };
     assert_eq!(OTHERS.map(may_replace), [false; OTHERS.len()]);
+    assert!(!may_replace((
+        "results",
+        "customer,total,my note\nann,1,paid\n"
+    )));
     for text in [
         "customer,total,address.city,address.zip,pasc_check\n",
-        "\u{feff}customer;total;removed\r\nann;1;2\r\n",
+        "\u{feff}customer;total\r\nann;1\r\n",
         "{\"customer\": \"ann\"}\n",
         "{\"to\": \"ann\", \"type\": \"Bill\", \"body\": {}, \"crc\": 1}\n",
         "PSC1\0\0",

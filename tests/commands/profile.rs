@@ -191,7 +191,7 @@ fn what_fails_or_is_not_handled_is_part_of_the_profile() {
 #[test]
 fn what_cannot_be_profiled_is_said() {
     let folder = folder("profile_refused");
-    let empty = file(&folder, "empty.jsonl", "");
+    let empty = file(&folder, "empty.jsonl", "\n");
     let ran = pasc(&["profile", ACCEPTOR, "--trace", &empty]);
     assert_eq!(ran.code, 5);
     assert!(ran.err.contains("no inputs"), "{}", ran.err);

@@ -84,7 +84,7 @@ fn a_full_disk_leaves_no_half_of_a_project() {
         .unwrap();
     let said = String::from_utf8(output.stderr).unwrap();
     assert_eq!(output.status.code(), Some(5), "{said}");
-    assert!(said.contains("bank: cannot be written"), "{said}");
+    assert!(said.contains("bank.pasc: cannot be written"), "{said}");
     assert_eq!(std::fs::read_dir(&folder).unwrap().count(), 0, "{said}");
 }
 

@@ -59,7 +59,7 @@ fn one_new_output_marks_one_line_and_checksums_still_count() {
     assert!(!read(&folder, "expected.jsonl").contains("crc"));
     expect(&folder, RUN, 0);
 
-    file(&folder, "trace.jsonl", "");
+    file(&folder, "trace.jsonl", "\n");
     assert_has(&expect(&folder, RUN, 1), "`--full` shows all");
     assert_eq!(
         marked(&expect(&folder, &format!("{RUN} --full"), 1)).len(),
@@ -98,7 +98,7 @@ fn errors_and_refusals_can_be_expected() {
     assert_eq!(marked(&expect(&folder, RUN, 1)).len(), 4);
     file(&folder, "expected.jsonl", "{\"error\": \"R18\"}\n");
     file(&folder, "trace.jsonl", calls([700]) + refused);
-    assert_has(&expect(&folder, RUN, 0), "warning: trace.jsonl:2: refused");
+    assert_has(&expect(&folder, RUN, 5), "error: trace.jsonl:2: refused");
 }
 
 #[test]
@@ -148,9 +148,8 @@ fn a_project_runs_each_trace_with_its_recorded_options() {
     let folder = echo("review_project", &calls([1]));
     std::fs::create_dir(folder.join("traces")).unwrap();
     file(&folder, "traces/large.jsonl", calls([500]));
-    expect(&folder, "test", 0);
     assert_has(
-        &expect(&folder, "test --all", 3),
+        &expect(&folder, "test", 3),
         "expected.jsonl does not exist yet",
     );
     let large = "run echo.pasc --trace traces/large.jsonl --expect traces/large.expected.jsonl";

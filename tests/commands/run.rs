@@ -130,7 +130,8 @@ fn timers_fire_by_themselves_as_time_goes_on() {
         .map(|line| line.contains("{\"total\": 3}"))
         .collect();
     assert_eq!(totals, [true; 4], "{}", ran.out);
-    assert_eq!(run(&args, &[]).out, "", "without it the trace fires them");
+    assert_eq!(run(&args, &[]).out, ran.out);
+    assert_eq!(run(&args, &["--timers", "trace"]).out, "");
     // What a trace of an example fires by hand, this fires too, and at the same time.
     let only_messages: String = content("examples/lease/trace.jsonl")
         .lines()
@@ -156,7 +157,7 @@ fn endless_consequences_are_undecided() {
     let ran = pasc(&args);
     assert_eq!(ran.code, 6, "{}", ran.err);
     assert!(
-        ran.err.contains("after 100000 messages and timers"),
+        ran.err.contains("after 1000000 messages and timers"),
         "{}",
         ran.err
     );
@@ -292,7 +293,7 @@ fn a_flipped_bit_is_found_by_two_copies_and_spreads_from_one() {
         assert!(ran.err.contains("trap T"), "{}", ran.err);
     }
     let ran = flip("2:frame@30:1", "lockstep");
-    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert_eq!(ran.code, 5, "{}", ran.err);
     assert!(
         ran.err
             .contains("refused F05: the frame's CRC does not match"),

@@ -62,9 +62,9 @@ fn a_program_uses_source_files_of_its_project_alone() {
 fn pipes_among_programs_are_passed_over() {
     let project = project("sources_and_pipes");
     pipe(&project.join("programs/pipe.pasc"));
-    for command in ["check", "test", "fmt"] {
-        let ran = pasc(&[command, &text(&project)]);
-        assert_eq!(ran.code, 0, "{command}: {}", ran.err);
+    for command in [&["check"][..], &["test", "--accept"], &["fmt"]] {
+        let ran = pasc(&[command, &[&text(&project)]].concat());
+        assert_eq!(ran.code, 0, "{command:?}: {}", ran.err);
     }
 }
 

@@ -19,7 +19,13 @@ fn run(name: &str, trace: &str) -> crate::common::Ran {
     let (program, lines) = (folder.join("timers.pasc"), folder.join("trace.jsonl"));
     std::fs::write(&program, PROGRAM).expect("written");
     std::fs::write(&lines, trace).expect("written");
-    pasc(&["run", &text(&program), "--trace", &text(&lines)])
+    pasc(&[
+        "run",
+        &text(&program),
+        "--trace",
+        &text(&lines),
+        "--allow=refused",
+    ])
 }
 
 #[test]
@@ -68,7 +74,15 @@ fn a_damaged_record_moves_no_clock_and_starts_nothing() {
         std::fs::write(&lines, &trace).expect("written");
         let run = |timers: &str| {
             let (program, lines) = (text(&program), text(&lines));
-            pasc(&["run", &program, "--trace", &lines, "--timers", timers])
+            pasc(&[
+                "run",
+                &program,
+                "--trace",
+                &lines,
+                "--timers",
+                timers,
+                "--allow=refused",
+            ])
         };
         let by_trace = run("trace");
         assert_eq!(by_trace.code, 0, "{late}: {}", by_trace.err);

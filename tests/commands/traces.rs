@@ -206,7 +206,7 @@ fn a_trace_shrinks_to_what_its_failure_needs() {
     let program = file(&folder, "failing.pasc", FAILING);
     let trace = file(&folder, "t.jsonl", long_trace());
     let out = text(&folder.join("small.jsonl"));
-    let shrink = ["trace", "shrink", &program, &trace, &out];
+    let shrink = ["trace", "shrink", &program, &trace, &out, "--replace"];
     for mode in crate::common::MODES {
         let ran = pasc(&[&shrink[..], &["--mode", mode]].concat());
         assert_eq!(ran.code, 0, "{}", ran.err);
@@ -265,7 +265,7 @@ fn values_of_what_is_left_shrink_too() {
         + &put(&kind(1234, "text"), names, "\"note\"", true);
     let trace = file(&folder, "t.jsonl", before);
     let out = text(&folder.join("small.jsonl"));
-    let ran = pasc(&["trace", "shrink", &program, &trace, &out]);
+    let ran = pasc(&["trace", "shrink", &program, &trace, &out, "--replace"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(ran.err.contains("2 records of 3"), "{}", ran.err);
     let small = std::fs::read_to_string(&out).unwrap();
@@ -277,6 +277,7 @@ fn values_of_what_is_left_shrink_too() {
     let ran = pasc(&[
         "trace",
         "shrink",
+        "--replace",
         &program,
         &trace,
         &out,
@@ -297,7 +298,7 @@ fn a_violated_invariant_shrinks_too_and_a_trace_without_failure_does_not() {
     });
     let trace = file(&folder, "t.jsonl", lines.collect::<String>());
     let out = text(&folder.join("small.jsonl"));
-    let ran = pasc(&["trace", "shrink", &program, &trace, &out]);
+    let ran = pasc(&["trace", "shrink", &program, &trace, &out, "--replace"]);
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert!(ran.err.contains("12 records of 60"), "{}", ran.err);
     assert!(
@@ -305,7 +306,7 @@ fn a_violated_invariant_shrinks_too_and_a_trace_without_failure_does_not() {
         "{}",
         ran.err
     );
-    let ran = pasc(&["trace", "shrink", ACCEPTOR, TRACE, &out]);
+    let ran = pasc(&["trace", "shrink", ACCEPTOR, TRACE, &out, "--replace"]);
     assert_eq!(ran.code, 2, "{}", ran.err);
     assert!(ran.err.contains("runs without failure"), "{}", ran.err);
 }

@@ -36,13 +36,16 @@ pub(crate) struct Ran {
 }
 
 impl Ran {
+    /// `out` lacks the line that ends the stdout of a failed run.
     pub(crate) fn of(output: Output) -> Ran {
+        let code = output.status.code();
+        let out = String::from_utf8(output.stdout).expect("the standard output is UTF-8");
+        let outputs = out
+            .strip_suffix(pasc_traces::FAILURE_LINE)
+            .filter(|_| code != Some(0));
         Ran {
-            code: output
-                .status
-                .code()
-                .expect("the command was not killed by a signal"),
-            out: String::from_utf8(output.stdout).expect("the standard output is UTF-8"),
+            code: code.expect("the command was not killed by a signal"),
+            out: outputs.unwrap_or(&out).to_owned(),
             err: String::from_utf8(output.stderr).expect("the standard error is UTF-8"),
         }
     }

@@ -64,7 +64,8 @@ fn programs_in_documents_compile_and_pass_their_tests() {
                 None => format!("{}_{index}.pasc", name.replace('/', "_")),
             };
             let path = file(&folder, &own_name, program);
-            let ran = pasc(&["test", &path]);
+            let has_tests = program.lines().any(|line| line.starts_with("test "));
+            let ran = pasc(&[if has_tests { "test" } else { "check" }, &path]);
             assert_eq!(ran.code, 0, "{name}: {}", ran.err);
             assert!(!ran.err.contains("warning"), "{name}: {}", ran.err);
             tried += 1;

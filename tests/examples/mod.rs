@@ -34,11 +34,11 @@ fn outputs_are_the_expected_ones_in_every_mode() {
             let ran = pasc(&["run", &program, "--trace", &trace, "--mode", mode]);
             assert_eq!(ran.out, expected, "{name}, {mode}");
             assert_eq!(ran.code, 0, "{name}, {mode}: {}", ran.err);
-            // Some traces do not fire every timer.
+            // Some traces end before their last timer.
             let said = ran
                 .err
                 .lines()
-                .filter(|line| !line.starts_with("note: this run left out"));
+                .filter(|line| !line.starts_with("note: the run ended with"));
             assert_eq!(said.count(), 1, "only the summary: {}", ran.err);
             assert!(
                 ran.summary().contains("refused 0, failed 0"),
@@ -137,7 +137,7 @@ fn frames_are_those_that_the_lines_stand_for() {
 fn assert_passes_its_tests(name: &str) {
     let ran = pasc(&["test", &program_of(name)]);
     assert_eq!(ran.code, 0, "{}", ran.err);
-    assert!(!ran.summary().starts_with("0 tests"), "{}", ran.err);
+    assert!(!ran.err.contains("\n0 tests"), "{}", ran.err);
     assert!(ran.summary().contains(", 0 failed"), "{}", ran.err);
 }
 

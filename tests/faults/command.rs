@@ -43,7 +43,7 @@ fn a_program_with_a_bug_and_traces_that_are_none_are_refused_with_their_place() 
         "{}",
         ran.err
     );
-    let empty = text(&file("inject_empty", "empty.jsonl", ""));
+    let empty = text(&file("inject_empty", "empty.jsonl", "\n"));
     let ran = pasc(&["inject", PROGRAM, "--trace", &empty]);
     assert_eq!(ran.code, 5);
     assert!(ran.err.contains("the trace has no inputs"), "{}", ran.err);

@@ -58,6 +58,7 @@ fn test(name: &str, path: &Path) -> Result<(), String> {
         let trace = file(&folder, "trace.jsonl", expected.inputs.join("\n"));
         for mode in MODES {
             let mut args = vec!["run", &program, "--trace", &trace, "--mode", mode];
+            args.push("--allow=failed,refused,caught-limit,no-handler");
             args.extend(expected.arguments.iter().map(String::as_str));
             let ran = pasc(&args);
             run(&ran, &expected).map_err(|error| format!("{mode}: {error}\n{}", ran.err))?;
@@ -144,10 +145,8 @@ fn run(ran: &Ran, expected: &Expectations) -> Result<(), String> {
             wanted.join("\n")
         ));
     }
-    let code = if expected.runtime.is_empty() { 0 } else { 3 };
-    if ran.code == code {
-        Ok(())
-    } else {
-        Err(format!("code {}, expected {code}", ran.code))
+    match ran.code {
+        0 => Ok(()),
+        code => Err(format!("code {code}, although the errors are allowed")),
     }
 }

@@ -10,7 +10,15 @@ use pasc_vm::process::Input;
 fn assert_harmless(name: &str, trace: &str, refused: usize) {
     let program = program_of(name);
     for mode in MODES {
-        let ran = pasc(&["run", &program, "--trace", trace, "--mode", mode]);
+        let ran = pasc(&[
+            "run",
+            &program,
+            "--trace",
+            trace,
+            "--mode",
+            mode,
+            "--allow=refused",
+        ]);
         assert_eq!(
             ran.out,
             content(&in_home(name, "expected.jsonl")),

@@ -177,3 +177,42 @@ fn the_data_of_std_service_moves_to_a_service_by_the_steps_in_the_manual() {
         await_response(&address, "Deposit", "", &deposit, &expected);
     }
 }
+
+#[test]
+fn a_released_service_answers_with_records_until_a_deploy_asks_for_text() {
+    let released = root().join("tests/released/cbc99bf/priced");
+    let program = content("tests/released/cbc99bf/priced/priced.pasc");
+    let answers = |folder: &Path, added: &str, net: &str, due: &str| {
+        // The route tells when this version has taken over.
+        let route = format!("Version{}", added.len());
+        let source =
+            format!("{added}\n{program}\nmessage {route} {{}}\non {route} {{ reply price() }}\n");
+        let server = Running::spawn(serve(folder, "priced.pasc", &source));
+        let address = server.wait_for("listens on http://");
+        await_response(
+            &address,
+            &route,
+            "",
+            "{}",
+            &format!(r#"{{"net": {net}, "due": {due}}}"#),
+        );
+    };
+    let (net, old_net) = (
+        r#""12.05""#,
+        r#"{"whole": 12, "fraction": 50000000000000000}"#,
+    );
+    let (due, old_due) = (
+        r#""2030-01-31""#,
+        r#"{"year": 2030, "month": 1, "day": 31}"#,
+    );
+    answers(&folder("priced_new"), "", net, due);
+    for source in ["priced.backup", "priced.jsonl"] {
+        let folder = folder("priced_released");
+        let mut restore = serve(&folder, "priced.pasc", &program);
+        let restored = restore.arg("--restore").arg(released.join(source)).status();
+        assert!(restored.unwrap().success());
+        answers(&folder, "", old_net, old_due);
+        answers(&folder, "use std.decimal_text", net, old_due);
+        answers(&folder, "use std.decimal_text\nuse std.date_text", net, due);
+    }
+}

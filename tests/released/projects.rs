@@ -24,6 +24,17 @@ fn released_projects_pass_unchanged_and_fail_after_an_edit() {
         let project = folder(&format!("project_{name}"));
         copy_folder(&root().join(PROJECTS).join(name), &project);
         let test = |option, code| test_in(&project, option, code);
+        let pending = project.join("traces/march.expected.jsonl");
+        if pending.exists() {
+            // 0.1.4 only warned of this doubt.
+            assert_has(&test("--all", 1), "`--allow pending-timer`");
+            let saved = std::fs::read_to_string(&pending).unwrap();
+            std::fs::write(
+                pending,
+                saved.replacen('[', r#"["--allow=pending-timer", "#, 1),
+            )
+            .unwrap();
+        }
         let said = test("--all", 0);
         assert_has(&said, &format!("{traces} passed"));
         assert_has(&said, "1 listing unchanged");
@@ -59,7 +70,9 @@ fn the_macros_return_the_texts_of_the_release() {
     ] {
         let expected = released(expected);
         let (header, lines) = expected.split_once('\n').unwrap();
-        let options = Vec::from_iter(header.split('"').filter(|word| word.starts_with("--")));
+        let mut options = Vec::from_iter(header.split('"').filter(|word| word.starts_with("--")));
+        // 0.1.4 only warned of this doubt.
+        options.push("--allow=pending-timer");
         let folder = format!("{}/{PROJECTS}/bills", root().display());
         assert_eq!(
             pasc_testing::outputs_of(&folder, "bills.pasc", trace, &options).as_deref(),

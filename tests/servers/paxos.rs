@@ -175,7 +175,7 @@ const CLUSTER: &str = "run servers/paxos/paxos.pasc \
 #[test]
 #[ignore = "second tier: slow"]
 fn a_server_joins_three_others() {
-    let expected = content("servers/paxos/cluster_expected.jsonl");
+    let expected = content("servers/paxos/cluster_outputs.jsonl");
     for mode in MODES {
         let args = format!("{CLUSTER} --mode {mode}");
         let ran = pasc(&args.split_whitespace().collect::<Vec<_>>());

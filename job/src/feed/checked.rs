@@ -1,18 +1,20 @@
 //! Reads the inputs with two [`Feed`]s, for the commands that pass records on without running them.
 
 use super::{Feed, Reading, way_in};
-use crate::doubts::Tally;
+use crate::doubts::{Policy, Tally};
 use crate::read::{Form, Parser, Step};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{Problem, Record, Unusable, Whose, jsonl};
 
-/// Gives only what both feeds have found. Doubts are warnings here.
+/// Gives only what both feeds have found.
 pub struct Records<'a> {
     feeds: [Feed<'a>; 2],
     /// The next ordinal of each feed, if the records need new ones.
     ordinals: [Option<u64>; 2],
+    /// Those that the caller has not taken yet.
+    pub doubts: Vec<Doubt>,
     tally: Tally,
 }
 
@@ -24,6 +26,7 @@ impl<'a> Records<'a> {
         Ok(Records {
             feeds: [feed()?, feed()?],
             ordinals: [reading.is_rearranged().then_some(first); 2],
+            doubts: Vec::new(),
             tally: Tally::default(),
         })
     }
@@ -34,10 +37,6 @@ impl<'a> Records<'a> {
 
     pub fn form(&self) -> Form {
         self.feed().parser().map_or(Form::Jsonl, Parser::form)
-    }
-
-    pub fn has_doubts(&self) -> bool {
-        !self.tally.is_empty()
     }
 
     /// The next record; `None` at the end.
@@ -52,16 +51,14 @@ impl<'a> Records<'a> {
                 [Ok(first), Ok(second)] if first == second => Ok([first, second]),
                 [Err(first), Err(second)] if first == second => Err(first),
                 [Err(Problem::Broken(why)), _] | [_, Err(Problem::Broken(why))]
-                    if why.is_out_of_memory() =>
+                    if why.is_from_system() =>
                 {
                     Err(Problem::Broken(why))
                 }
                 _ => Err(self.corrupted()),
             };
             self.feeds[1].doubts.clear();
-            while let Some(doubt) = self.feeds[0].doubts.pop_front() {
-                self.warn(&doubt);
-            }
+            self.doubts.extend(self.feeds[0].doubts.drain(..));
             match steps? {
                 [Step::Record(_, first), Step::Record(_, second)] => {
                     return Ok(Some([first, second]));
@@ -83,14 +80,24 @@ impl<'a> Records<'a> {
         ))
     }
 
-    /// Each feed's copy of the next record, for a command that has the option `--skip-malformed`.
-    pub fn read_or_skip(&mut self, skips_malformed: bool) -> Result<Option<[Record; 2]>, Failed> {
+    /// Each feed's copy of the next record. A doubt fails unless the policy allows it.
+    pub fn read_judged(&mut self, policy: &Policy) -> Result<Option<[Record; 2]>, Failed> {
         loop {
-            match self.read_both() {
-                Err(Problem::Malformed(text)) if skips_malformed => {
-                    self.warn(&Doubt::new(Cause::Malformed, text));
+            let read = self.read_both();
+            let malformed = match &read {
+                Err(Problem::Malformed(text)) => Some(Doubt::new(Cause::Malformed, text)),
+                _ => None,
+            };
+            let skipped = malformed.filter(|doubt| policy.allows(doubt));
+            let is_skipped = skipped.is_some();
+            for doubt in self.doubts.drain(..).chain(skipped) {
+                policy.judge(&doubt)?;
+                if self.tally.add(doubt.cause) {
+                    say(format!("warning: {}", doubt.text));
                 }
-                read => return read.map_err(|problem| skippable(problem, self.feed().parser())),
+            }
+            if !is_skipped {
+                return read.map_err(|problem| skippable(problem, self.feed().parser()));
             }
         }
     }
@@ -102,12 +109,6 @@ impl<'a> Records<'a> {
                 Ok(Step::Record(process, record.renumbered(*next - 1)))
             }
             (step, _) => Ok(step),
-        }
-    }
-
-    fn warn(&mut self, doubt: &Doubt) {
-        if self.tally.add(doubt.cause) {
-            say(format!("warning: {}", doubt.text));
         }
     }
 }
@@ -124,8 +125,12 @@ pub fn skippable(problem: Problem, parser: Option<&Parser>) -> Failed {
                 .map(|advice| format!("\n   = {advice}")),
         );
     }
-    if parser.is_some_and(|parser| parser.is_unpacking() && parser.records() > 0) {
-        failed.text += "\n   = the checksum at the end of the gzip archive has not confirmed the earlier records, so all results so far are doubtful";
-    }
+    failed.text.extend(unconfirmed(parser));
     failed
+}
+
+/// What to add to a failure inside a gzip archive.
+pub(crate) fn unconfirmed(parser: Option<&Parser>) -> Option<&'static str> {
+    let is_unconfirmed = parser.is_some_and(|parser| parser.is_unpacking() && parser.records() > 0);
+    is_unconfirmed.then_some("\n   = the checksum at the end of the gzip archive has not confirmed the earlier records, so all results so far are doubtful")
 }

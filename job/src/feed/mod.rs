@@ -7,6 +7,7 @@ mod checked;
 mod rows;
 mod way_in;
 
+pub(crate) use checked::unconfirmed;
 pub use checked::{Records, skippable};
 pub(crate) use way_in::for_both_sides;
 pub use way_in::way_in;
@@ -127,6 +128,8 @@ pub struct Feed<'a> {
     /// One for each source, once its turn has come.
     parsers: Vec<Option<Parser<'a>>>,
     stages: VecDeque<Stage>,
+    /// The records that stand for the files.
+    given: Option<&'a [Record]>,
     /// The stage whose first time is still to be found. Earlier records run at that time, so that their timers do not start in 1970.
     look_ahead: Option<usize>,
     /// The time for a record that has none.
@@ -165,8 +168,9 @@ impl<'a> Feed<'a> {
     }
 
     /// Gives these records to the first process, as if they were the lines of the first file.
-    pub fn of_records(reading: &'a Reading, records: &[Record]) -> Result<Feed<'a>, Unusable> {
+    pub fn of_records(reading: &'a Reading, records: &'a [Record]) -> Result<Feed<'a>, Unusable> {
         let mut feed = Feed::empty(reading, Vec::new(), Arc::new(crate::read::intake::open));
+        feed.given = Some(records);
         let mut rows = Rows::default();
         for (line, record) in (1..).zip(records) {
             let position = Position {
@@ -186,6 +190,27 @@ impl<'a> Feed<'a> {
         Ok(feed)
     }
 
+    /// A second feed of the same records. `None` if one of the files can be read only once.
+    pub(crate) fn again(&self) -> Option<Feed<'a>> {
+        let reading = self.reading;
+        if let Some(records) = self.given {
+            return Feed::of_records(reading, records).ok();
+        }
+        let is_file = |file: &PathBuf| file.as_os_str() != "-" && file.is_file();
+        if !reading
+            .files()
+            .all(|file| is_file(file) || reading.pipes.contains_key(file))
+        {
+            return None;
+        }
+        Feed::open(
+            reading,
+            self.processes.clone(),
+            Arc::new(crate::read::intake::open),
+        )
+        .ok()
+    }
+
     fn empty(reading: &'a Reading, processes: Vec<Whose<'a>>, open: Opener) -> Feed<'a> {
         Feed {
             reading,
@@ -193,6 +218,7 @@ impl<'a> Feed<'a> {
             open,
             parsers: reading.sources.iter().map(|_| None).collect(),
             stages: VecDeque::new(),
+            given: None,
             look_ahead: None,
             clock: 0,
             last: Position::default(),

@@ -1,18 +1,12 @@
 //! Opens files so that each of two sides gets its own bytes from the kernel, on its own core.
 
-use crate::read::intake::{self, Opener, SystemFile};
-use pasc_console::interrupt;
+use crate::read::intake::{self, Opener};
 use pasc_host::sides::on_second_core;
 use std::sync::Arc;
 
 /// An opener for two sides that take turns. `-` is stdin.
 pub fn way_in() -> Opener {
-    for_both_sides(Arc::new(|path| {
-        if path.as_os_str() == "-" {
-            return Ok(Box::new(SystemFile::new(interrupt::stdin()?)?));
-        }
-        intake::open(path)
-    }))
+    for_both_sides(Arc::new(intake::open))
 }
 
 pub(crate) fn for_both_sides(open: Opener) -> Opener {

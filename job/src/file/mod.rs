@@ -2,16 +2,20 @@
 //!
 //! A key is the name of a long option, so this module has no list of them: it turns keys into [words], and the options parse those.
 
+mod beside;
 pub mod keys;
 mod parse;
 pub mod patterns;
 
+pub use beside::with_settings_of_job;
+
 use crate::job::{Input, Job, Output, RUN, numbered, previous};
 use crate::options::printing::{Format, OutputArgs};
-use crate::options::{InputArgs, words};
+use crate::options::{InputArgs, ProgramArgs, words};
 use pasc_console::exit::{Code, Failed};
+use pasc_console::file_kind::check_name;
+use pasc_console::links::resolved;
 use pasc_traces::near::did_you_mean;
-use patterns::resolved;
 use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -96,7 +100,7 @@ impl JobFile {
         let top = words_of(&self.entries);
         let of_test = words_of(test.map_or(&[], |test| &test.entries));
         let upper = words::layered(&[&of_test, &changes.options]);
-        let all = words::layered(&[&["--as-service".to_owned()], &top, &upper]);
+        let all = words::layered(&[&top, &upper]);
         let of = |table: &Table| words::layered(&[&top, &words_of(&table.entries), &upper]);
         let mut job = Job {
             file: Some(self.path.clone()),
@@ -122,6 +126,14 @@ impl JobFile {
             job.outputs.push(output);
         }
         Ok(job)
+    }
+
+    /// The parameters and limits, which also apply if a command names the program.
+    pub fn program_args(&self) -> Result<ProgramArgs, Failed> {
+        let options = words::among::<ProgramArgs>(&words_of(&self.entries));
+        let args: ProgramArgs =
+            words::parse(&options).map_err(|why| Failed::in_file(&self.path, why))?;
+        Ok(ProgramArgs { own: None, ..args })
     }
 
     /// The changes for a job that is only checked, and so needs none of its files.
@@ -262,11 +274,22 @@ impl JobFile {
         {
             return wrong("another output has the same file; each type of message needs its own");
         }
+        if let Some(part) = placeholder(&table.files.names[0].replace(RUN, "")) {
+            return wrong(&format!(
+                "pasc does not fill in `{part}`; only `{RUN}` stands for something, the number of the run"
+            ));
+        }
+        check_name(&file).or_else(|problem| wrong(&problem).map(drop))?;
         let Some(format) = args.format.or(Format::of_name(&file)) else {
             return wrong(
                 "the name must end in `.csv` or `.jsonl`, unless the table has a key such as `format = \"csv\"`",
             );
         };
+        if !format.fits(&file) {
+            return wrong(
+                "this name says another format than the key `format`; change one of them",
+            );
+        }
         Ok(Output {
             message: table.name.clone(),
             file,
@@ -343,6 +366,12 @@ impl JobFile {
         all.for_each(|entries| entries.retain(|entry| entry.line != line));
         file
     }
+}
+
+/// The first part of a name that is in braces.
+fn placeholder(name: &str) -> Option<&str> {
+    let rest = &name[name.find('{')?..];
+    Some(&rest[..=rest.find('}')?])
 }
 
 fn words_of(entries: &[Entry]) -> Vec<String> {

@@ -1,8 +1,9 @@
 //! File names with `*`, `?` and `[…]`, as a shell reads them.
 
 use glob::{MatchOptions, Pattern};
+use pasc_console::links::resolved;
 use std::io;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 
 const LIKE_A_SHELL: MatchOptions = MatchOptions {
     case_sensitive: true,
@@ -82,21 +83,4 @@ pub(super) fn covers(folder: &Path, name: &str, file: &Path) -> bool {
         let is_match = |path: &Path| pattern.matches_path_with(path, LIKE_A_SHELL);
         is_match(&link) || is_match(&resolved(file))
     })
-}
-
-/// The one absolute path of a file, even if it does not exist yet.
-pub fn resolved(path: &Path) -> PathBuf {
-    let mut whole = PathBuf::new();
-    for part in Path::new(".").join(path).components() {
-        if part == Component::ParentDir {
-            whole.pop();
-        } else {
-            whole.push(part);
-        }
-        if let Ok(target) = whole.read_link() {
-            whole.set_file_name(target);
-        }
-        whole = whole.canonicalize().unwrap_or(whole);
-    }
-    whole
 }

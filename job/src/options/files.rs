@@ -120,6 +120,9 @@ pub struct FileArgs {
     /// Keep the spaces around cells that are not in quotes
     #[arg(long, help_heading = FILES)]
     keep_spaces: bool,
+    /// Remove a `'` in front of a formula's sign, as in `'+north`
+    #[arg(long, help_heading = FILES)]
+    pub unescape: bool,
     /// Read the cells that a short row lacks as empty
     #[arg(long, help_heading = FILES)]
     short_rows: bool,
@@ -335,6 +338,7 @@ impl FileArgs {
                 has_no_quotes: self.no_quotes,
                 has_backslash_escapes: self.backslash_escapes,
                 keeps_spaces: self.keep_spaces,
+                unescapes: self.unescape,
                 has_short_rows: self.short_rows,
                 footer: self.footer.clone(),
             },

@@ -9,11 +9,10 @@ pub mod printing;
 pub mod schedule;
 pub mod words;
 
+use crate::allowance::Allowance;
 use clap::Args;
-use clap::builder::PossibleValuesParser;
 use files::FileArgs;
 use mode::ModeName;
-use pasc_traces::doubt::Cause;
 use printing::{Format, PrintArgs};
 use schedule::ScheduleArgs;
 use serde::Serialize;
@@ -64,18 +63,30 @@ pub struct RecordedArgs {
     /// With `--expect`: check the invariants only at the end, instead of after every message
     #[arg(long)]
     pub final_invariants: bool,
-    /// Fail at the first doubt that the result is whole and right, as a job does
-    #[arg(long)]
-    pub strict: bool,
-    /// Accept the doubts that have this cause; can be repeated
-    #[arg(long, value_name = "CAUSE", value_delimiter = ',', value_parser = causes())]
-    pub allow: Vec<String>,
+    #[command(flatten)]
+    #[serde(flatten)]
+    pub doubts: DoubtArgs,
     #[command(flatten)]
     #[serde(flatten)]
     pub files: FileArgs,
     /// Print only the messages of this type; can be repeated
     #[arg(long, value_name = "MESSAGE")]
     pub only: Vec<String>,
+}
+
+#[derive(Args, Serialize, Clone, Default, PartialEq)]
+#[serde(rename_all = "kebab-case")]
+pub struct DoubtArgs {
+    /// Skip malformed records with a warning, instead of stopping
+    #[arg(long)]
+    pub skip_malformed: bool,
+    /// Fail at the first doubt that is not allowed, as every run does
+    #[arg(long)]
+    #[serde(skip)]
+    pub strict: bool,
+    /// Accept the doubts that have this cause, everywhere or in one place; can be repeated
+    #[arg(long, value_name = "CAUSE[:FILE[:LINE]]", value_delimiter = ',', value_parser = allowance)]
+    pub allow: Vec<String>,
 }
 
 #[derive(Args, Serialize, Clone, Default, PartialEq)]
@@ -140,8 +151,8 @@ impl ProtectionArgs {
     }
 }
 
-fn causes() -> PossibleValuesParser {
-    Cause::ALL.iter().map(|cause| cause.name()).into()
+fn allowance(text: &str) -> Result<String, String> {
+    Allowance::parse(text).map(|_| text.to_owned())
 }
 
 /// Splits `[FIELD=]VALUE`.

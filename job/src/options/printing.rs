@@ -27,6 +27,15 @@ pub enum Format {
 }
 
 impl Format {
+    /// Whether a result in this format is what its name says. Most names say nothing.
+    pub(crate) fn fits(self, file: &Path) -> bool {
+        let is_json = file
+            .extension()
+            .is_some_and(|it| it.eq_ignore_ascii_case("json"));
+        let named = Format::of_name(file).or(is_json.then_some(Format::Bodies));
+        named.is_none_or(|named| named == self || (named, self) == (Format::Bodies, Format::Jsonl))
+    }
+
     /// The format of a result, which holds one type of message.
     pub(crate) fn of_name(file: &Path) -> Option<Format> {
         match file.extension()?.to_ascii_lowercase().to_str()? {
@@ -41,7 +50,7 @@ impl Format {
 #[derive(Clone, Copy, PartialEq, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum DurationForm {
-    /// A time if it is longer than a year, and otherwise seconds
+    /// Times if a field's first value is longer than a year, and otherwise `1h30m`
     Auto,
     /// `2030-01-31T08:00:00Z`
     Time,
@@ -78,7 +87,7 @@ pub(crate) struct OutputArgs {
 }
 
 impl PrintArgs {
-    pub(crate) fn looks(&self, programs: &[&Program], is_job: bool) -> Result<Looks, Failed> {
+    pub(crate) fn looks(&self, programs: &[&Program]) -> Result<Looks, Failed> {
         let mut places = Vec::new();
         for text in &self.places {
             let (field, count) = super::by_field(text);
@@ -97,7 +106,6 @@ impl PrintArgs {
                 Some(DurationForm::Seconds) => Durations::Seconds,
                 Some(DurationForm::Micros) => Durations::Micros,
             },
-            is_for_people: is_job,
             places,
         })
     }

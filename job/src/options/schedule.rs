@@ -8,7 +8,7 @@ const HEADING: &str = "Trace options";
 #[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum TimersBy {
-    /// Fire a timer only where the trace contains a line for it
+    /// Replay the trace exactly: only its lines fire timers and deliver messages to `self`
     Trace,
     /// Fire each timer at its deadline, according to the timestamps in the trace
     Auto,
@@ -17,19 +17,17 @@ pub enum TimersBy {
 #[derive(Args, Serialize, Clone, Default, PartialEq)]
 #[serde(rename_all = "kebab-case")]
 pub struct ScheduleArgs {
-    /// Run as a service would: fire timers, handle messages to `self`, and run a late input at the latest time so far [default with `--as`, and in a job]
+    /// Fire timers and handle messages to `self`, as every run does
     #[arg(long, help_heading = HEADING)]
+    #[serde(skip)]
     pub as_service: bool,
-    /// Let this much time pass after the last input, such as `1h`; implies `--as-service`
+    /// Let this much time pass after the last input, such as `1h`
     #[arg(long, value_name = "DURATION", conflicts_with = "timers", help_heading = HEADING)]
     pub advance: Option<String>,
-    /// When to fire timers [default: trace, or auto with `--as-service`]
+    /// When to fire timers [default: `trace` if the trace has lines for timers, and otherwise `auto`]
     #[arg(long, value_enum, value_name = "WHEN", help_heading = HEADING)]
     pub timers: Option<TimersBy>,
     /// Stop after this many inputs; an input is a message, a timer that fires, or the start of a process
     #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     pub until: Option<u64>,
-    /// Skip malformed lines of the trace with a warning, instead of stopping
-    #[arg(long, help_heading = HEADING)]
-    pub skip_malformed: bool,
 }

@@ -1,13 +1,14 @@
 //! Writes a message as a row with one cell for each field. A field with parts of its own becomes JSON in its cell.
 
 use super::plan::{Form, Member, Pen, Plan};
+use crate::formulas;
 use pasc_traces::notation::words::{Word, any_word};
 use pasc_traces::records::members::Raw;
-use pasc_traces::spelling::numbers::Number;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 pub(super) struct Rows {
     pub(super) escapes_formulas: bool,
+    pub(super) escapes_quotes: bool,
     /// The cells that got a `'` in front, so that a spreadsheet does not run them.
     pub(super) escaped: u64,
 }
@@ -35,7 +36,7 @@ impl Rows {
             },
             Form::Option(content) if pen.input.bool()? => self.cell(pen, content)?,
             Form::Option(_) => {}
-            Form::Recurring(last) => match pen.recurring(plan.ty, last)? {
+            Form::Recurring(last) => match pen.recurring(plan.ty, &mut plan.forms, last)? {
                 json if let [b'"', content @ .., b'"'] = json.as_bytes() => {
                     pen.out.extend_from_slice(content)
                 }
@@ -59,7 +60,9 @@ impl Rows {
 
     /// A cell is in quotes if a reader with any of the usual delimiters could split or trim it.
     fn push_text(&mut self, text: &str, may_be_formula: bool, out: &mut Vec<u8>) {
-        let is_escaped = self.escapes_formulas && may_be_formula && is_formula(text);
+        let is_escaped = may_be_formula
+            && (self.escapes_formulas && formulas::is_formula(text)
+                || self.escapes_quotes && formulas::is_escaped(text));
         self.escaped += u64::from(is_escaped);
         let is_quoted = text.bytes().any(is_special)
             || !is_escaped && text.starts_with([' ', '\u{feff}'])
@@ -95,12 +98,4 @@ fn holds_text(types: &TypeTable, ty: TypeId) -> bool {
         Some(Type::Option { value }) => holds_text(types, *value),
         ty => matches!(ty, Some(Type::Text | Type::Address | Type::Bytes)),
     }
-}
-
-/// Whether a spreadsheet could run a text. In some languages, it also runs the full-width forms of the signs.
-fn is_formula(text: &str) -> bool {
-    let has_sign = text
-        .trim_start()
-        .starts_with(['=', '+', '-', '@', '＝', '＋', '－', '＠']);
-    (has_sign || text.starts_with(['\t', '\r', '\n'])) && Number::plain(text).is_err()
 }

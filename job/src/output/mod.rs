@@ -9,18 +9,38 @@ use csv::Rows;
 use pasc_traces::json::{self, Style};
 use pasc_traces::notation::body::Cursor;
 use pasc_traces::notation::places::Places;
+use pasc_traces::notation::write::{Forms, write_first};
 use pasc_traces::numbers;
 use pasc_traces::spelling::times::Durations;
+use pasc_vm::Program;
 use pasc_vm::frame::Frame;
 use pasc_vm::types::{TypeId, TypeTable};
 use plan::{Member, Pen, Plan, quote};
+
+pub const INVALID_DATE: &str = "an output has a `Date` that does not exist; calculate dates with `date.add_days` and `date.add_months`, and use an `option<Date>` for a missing one";
+
+/// For an output that is not printed.
+pub fn has_invalid_date_in(program: &Program, frame: &Frame) -> bool {
+    let written = || {
+        let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
+        let (body, out) = (Cursor(frame.body), &mut String::new());
+        write_first(
+            Style::Plain,
+            Places::default(),
+            &mut Forms::default(),
+            &program.types,
+            record,
+            body,
+            out,
+        )
+    };
+    written().is_some_and(|written| written.has_invalid_date)
+}
 
 /// How the values in results are written.
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Looks {
     pub durations: Durations,
-    /// Whether to use [`Style::People`].
-    pub(crate) is_for_people: bool,
     /// Pads decimals and floats to this many digits after the point, and never rounds. Each entry is for all fields, or for one
     /// that is named as `net` or `Invoice.net`.
     pub places: Vec<(Option<String>, u32)>,
@@ -29,11 +49,7 @@ pub(crate) struct Looks {
 impl Looks {
     /// The style, which has no places.
     pub(crate) fn style(&self) -> Style {
-        if self.is_for_people {
-            Style::People(self.durations)
-        } else {
-            Style::Readable(self.durations)
-        }
+        Style::People(self.durations)
     }
 }
 
@@ -47,6 +63,8 @@ pub enum Lines {
     Bodies,
     Csv {
         escapes_formulas: bool,
+        /// Whether a reader is to remove a `'` in front of a formula.
+        escapes_quotes: bool,
     },
 }
 
@@ -87,9 +105,13 @@ impl<'p> MessageWriter<'p> {
                 }
             }
             Lines::Bodies => Layout::Bodies(Plan::new(style, places, types, record)),
-            Lines::Csv { escapes_formulas } => {
+            Lines::Csv {
+                escapes_formulas,
+                escapes_quotes,
+            } => {
                 let rows = Rows {
                     escapes_formulas,
+                    escapes_quotes,
                     escaped: 0,
                 };
                 Layout::Csv(rows, Member::all(style, places, types, record))

@@ -7,7 +7,7 @@ use pasc_traces::json::{self, Style, is_date, is_decimal};
 use pasc_traces::notation::body::Cursor;
 use pasc_traces::notation::places::Places;
 use pasc_traces::notation::words::any_word;
-use pasc_traces::notation::write::{is_named, needing_escapes, write_first};
+use pasc_traces::notation::write::{Forms, is_named, needing_escapes, write_first};
 use pasc_traces::numbers;
 use pasc_traces::spelling::numbers::write_decimal;
 use pasc_vm::types::{Type, TypeId, TypeTable};
@@ -16,6 +16,7 @@ pub(super) struct Plan {
     pub(super) ty: TypeId,
     places: u32,
     pub(super) form: Form,
+    pub(super) forms: Forms,
 }
 
 pub(super) enum Form {
@@ -90,6 +91,7 @@ impl Plan {
             ty,
             places: places.count,
             form,
+            forms: Forms::default(),
         }
     }
 }
@@ -127,11 +129,11 @@ impl Pen<'_> {
                 let [whole, fraction] = [input.int()?, input.int()?];
                 match write_decimal(whole, fraction, plan.places, self.out) {
                     Some(()) => self.input = input,
-                    None => self.other(plan.ty, plan.places)?,
+                    None => self.other(plan.ty, &mut plan.forms, plan.places)?,
                 }
             }
             Form::Recurring(last) => {
-                let json = self.recurring(plan.ty, last)?;
+                let json = self.recurring(plan.ty, &mut plan.forms, last)?;
                 self.out.extend_from_slice(json.as_bytes());
             }
             Form::Option(content) if self.input.bool()? => self.value(content)?,
@@ -157,19 +159,26 @@ impl Pen<'_> {
                 }
                 self.out.push(b'}');
             }
-            Form::Int | Form::Text | Form::Other => self.other(plan.ty, plan.places)?,
+            Form::Int | Form::Text | Form::Other => {
+                self.other(plan.ty, &mut plan.forms, plan.places)?
+            }
         }
         Some(())
     }
 
     /// The JSON of a time or a date.
-    pub(super) fn recurring<'l>(&mut self, ty: TypeId, last: &'l mut Last) -> Option<&'l str> {
+    pub(super) fn recurring<'l>(
+        &mut self,
+        ty: TypeId,
+        forms: &mut Forms,
+        last: &'l mut Last,
+    ) -> Option<&'l str> {
         match self.input.0.strip_prefix(&last.bytes[..]) {
             Some(rest) if !last.bytes.is_empty() => self.input.0 = rest,
             _ => {
                 let before = self.input.0;
                 last.bytes.clear();
-                self.write_scratch(ty, 0)?;
+                self.write_scratch(ty, forms, 0)?;
                 std::mem::swap(self.scratch, &mut last.json);
                 if !self.has_invalid_date {
                     last.bytes
@@ -181,18 +190,26 @@ impl Pen<'_> {
     }
 
     #[inline(never)]
-    fn other(&mut self, ty: TypeId, places: u32) -> Option<()> {
-        self.write_scratch(ty, places)?;
+    fn other(&mut self, ty: TypeId, forms: &mut Forms, places: u32) -> Option<()> {
+        self.write_scratch(ty, forms, places)?;
         self.out.extend_from_slice(self.scratch.as_bytes());
         Some(())
     }
 
     #[inline(never)]
-    fn write_scratch(&mut self, ty: TypeId, count: u32) -> Option<()> {
+    fn write_scratch(&mut self, ty: TypeId, forms: &mut Forms, count: u32) -> Option<()> {
         let mut places = self.places;
         places.count = count;
         self.scratch.clear();
-        let written = write_first(self.style, places, self.types, ty, self.input, self.scratch)?;
+        let written = write_first(
+            self.style,
+            places,
+            forms,
+            self.types,
+            ty,
+            self.input,
+            self.scratch,
+        )?;
         self.input.0 = &self.input.0[written.bytes..];
         self.has_invalid_date |= written.has_invalid_date;
         Some(())

@@ -1,5 +1,4 @@
 use super::*;
-use pasc_traces::notation::write::write_first;
 use pasc_traces::random::{Random, Values};
 use pasc_traces::records::members::Members;
 use pasc_vm::Value;
@@ -19,6 +18,7 @@ fn record(types: &mut TypeTable, name: &str, fields: &[(&str, TypeId)]) -> TypeI
 
 const CSV: Lines = Lines::Csv {
     escapes_formulas: true,
+    escapes_quotes: true,
 };
 
 fn line(writer: &mut MessageWriter, body: &[u8]) -> String {
@@ -69,11 +69,10 @@ fn places_pad_and_never_round() {
         row
     };
     let looks = |field: &str| Looks {
-        is_for_people: true,
         places: vec![(Some(field.to_owned()), 4), (None, 2)],
         ..Looks::default()
     };
-    assert_eq!(print(Looks::default(), 0.5), "-10,0.125,0.5,7,90s\n");
+    assert_eq!(print(Looks::default(), 0.5), "-10,0.125,0.5,7,1m30s\n");
     assert_eq!(
         print(looks("Other.vat"), 0.5),
         "-10.00,0.125,0.50,7,1m30s\n"
@@ -144,58 +143,63 @@ fn a_plan_writes_what_the_general_writer_does() {
         addresses: &[],
     };
     let mut random = Random(1);
-    for durations in [Durations::Auto, Durations::Time, Durations::Micros] {
-        for is_for_people in [false, true] {
-            let looks = Looks {
-                durations,
-                is_for_people,
-                places: vec![
-                    (Some("net".to_owned()), 3),
-                    (Some("field_24".to_owned()), 18),
-                ],
-            };
-            let all_lines = [
-                Lines::Messages { names_sender: true },
-                Lines::Bodies,
-                Lines::Csv {
-                    escapes_formulas: false,
-                },
-            ];
-            let mut writers =
-                all_lines.map(|lines| MessageWriter::new(&types, message, lines, &looks));
-            for _ in 0..50 {
-                let mut body = Vec::new();
-                pasc_vm::wire::encode_value(
+    for durations in [Durations::Length, Durations::Time, Durations::Micros] {
+        let looks = Looks {
+            durations,
+            places: vec![
+                (Some("net".to_owned()), 3),
+                (Some("field_24".to_owned()), 18),
+            ],
+        };
+        let all_lines = [
+            Lines::Messages { names_sender: true },
+            Lines::Bodies,
+            Lines::Csv {
+                escapes_formulas: false,
+                escapes_quotes: false,
+            },
+        ];
+        let mut writers = all_lines.map(|lines| MessageWriter::new(&types, message, lines, &looks));
+        for _ in 0..50 {
+            let mut body = Vec::new();
+            pasc_vm::wire::encode_value(
+                &types,
+                message,
+                &values.of(message, &mut random),
+                &mut body,
+            )
+            .expect("it has the type");
+            let general = |style, places| {
+                let mut json = String::new();
+                write_first(
+                    style,
+                    places,
+                    &mut Forms::default(),
                     &types,
                     message,
-                    &values.of(message, &mut random),
-                    &mut body,
+                    Cursor(&body),
+                    &mut json,
                 )
                 .expect("it has the type");
-                let general = |style, places| {
-                    let mut json = String::new();
-                    write_first(style, places, &types, message, Cursor(&body), &mut json)
-                        .expect("it has the type");
-                    json
-                };
-                let plain = general(Style::Plain, Places::default());
-                let object = general(looks.style(), Places::new(&looks.places));
-                let expected = [
-                    format!(
-                        "{{\"from\": \"a\", \"to\": \"b\", \"type\": \"All\", \"body\": {plain}, \"crc\": 7}}\n"
-                    ),
-                    format!("{object}\n"),
-                    row_of(&object),
-                ];
-                // The second time, the dates are those of the line before.
-                for _ in 0..2 {
-                    assert_eq!(
-                        writers.each_mut().map(|writer| line(writer, &body)),
-                        expected
-                    );
-                }
-                assert_eq!(line(&mut writers[1], &body[..body.len() - 1]), "");
+                json
+            };
+            let plain = general(Style::Plain, Places::default());
+            let object = general(looks.style(), Places::new(&looks.places));
+            let expected = [
+                format!(
+                    "{{\"from\": \"a\", \"to\": \"b\", \"type\": \"All\", \"body\": {plain}, \"crc\": 7}}\n"
+                ),
+                format!("{object}\n"),
+                row_of(&object),
+            ];
+            // The second time, the dates are those of the line before.
+            for _ in 0..2 {
+                assert_eq!(
+                    writers.each_mut().map(|writer| line(writer, &body)),
+                    expected
+                );
             }
+            assert_eq!(line(&mut writers[1], &body[..body.len() - 1]), "");
         }
     }
 }
@@ -227,6 +231,7 @@ fn any_character_at_any_place_gets_the_quotes_that_it_needs() {
         Lines::Bodies,
         Lines::Csv {
             escapes_formulas: false,
+            escapes_quotes: false,
         },
     ]
     .map(|lines| MessageWriter::new(&types, note, lines, &Looks::default()));

@@ -71,7 +71,7 @@ impl<'p> Reader<'p> {
             let step = match self.parsers.each_mut().map(Parser::step) {
                 [first, second] if first == second => first,
                 [Err(Problem::Broken(why)), _] | [_, Err(Problem::Broken(why))]
-                    if why.is_out_of_memory() =>
+                    if why.is_from_system() =>
                 {
                     Err(Problem::Broken(why))
                 }

@@ -4,8 +4,7 @@ use crate::feed::{Reading, Source, way_in};
 use crate::read::intake::Opener;
 use crate::read::{Files, Parser, Step, unpack};
 use crate::state::format::CountedFile;
-use pasc_console::exit::Failed;
-use pasc_host::sides::twice;
+use pasc_console::exit::{Failed, twice_with_files};
 use pasc_traces::bounded::Bounded;
 use pasc_traces::{Whose, json, shown};
 use sha2::{Digest, Sha256};
@@ -116,13 +115,13 @@ pub(super) fn is_pipe(path: &Path) -> bool {
 
 /// A pipe can be read only once, so each side keeps its own copy in memory.
 pub(super) fn keep_pipes(readings: [&mut Reading; 2]) -> Result<(), Failed> {
-    let pipes = twice("an input", |side| {
+    let pipes = twice_with_files("an input", |side| {
         let pipes = readings[side].files().filter(|path| is_pipe(path));
         Ok::<_, Failed>(Vec::from_iter(pipes.cloned()))
     })?;
     let open = way_in();
     for paths in pipes[0].iter().zip(&pipes[1]).map(<[_; 2]>::from) {
-        twice("an input", |side| {
+        twice_with_files("an input", |side| {
             let path = paths[side];
             let read = || {
                 Bounded::stream(open(path)?).read(MAX_PIPE_BYTES, "a pipe into a job with a state")

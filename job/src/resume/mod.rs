@@ -5,14 +5,13 @@
 mod content;
 mod survey;
 
-use crate::commit::Draft;
 use crate::job::{Job, numbered, previous};
 use crate::plan::{Delivery, Plan};
 use crate::state::format::{self, Header};
 use crate::state::{self, Carried, DAMAGED, Places, refusal, replaced, still_changing, way_back};
-use pasc_console::exit::Failed;
+use pasc_console::draft::{Draft, create_folder_of};
+use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::say;
-use pasc_host::sides::twice;
 use pasc_traces::literal::literal;
 use pasc_vm::record::stream::Image;
 use std::collections::BTreeMap;
@@ -37,13 +36,16 @@ impl From<Option<Image>> for Start {
 
 /// Reads the state, and lets each plan continue from it.
 pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Result<Start, Failed> {
-    let [commits, _] = twice("an argument", |side| {
+    let [commits, _] = twice_with_files("an argument", |side| {
         Ok::<_, Failed>((plans[side].delivery == Delivery::Commit, &places[side]))
     })?
     .map(|(commits, _)| commits);
-    let lock = || Draft::create(places.each_ref().map(|places| &*places.new));
+    let lock = || {
+        create_folder_of(&places[0].new)?;
+        Draft::create(places.each_ref().map(|places| &*places.new), true)
+    };
     let mut draft = commits.then(lock).transpose()?;
-    let headers = twice(DAMAGED.0, |side| read_header(jobs[side], &places[side]))?;
+    let headers = twice_with_files(DAMAGED.0, |side| read_header(jobs[side], &places[side]))?;
     let image = read_image(&places, &headers)?;
     content::keep_pipes(plans.each_mut().map(|plan| &mut plan.reading))?;
     let surveys = survey(jobs, plans, &headers)?;
@@ -52,7 +54,7 @@ pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Resu
         draft = None;
     }
     let mut parts = places.into_iter().zip(headers).zip(surveys);
-    twice(DAMAGED.0, |side| {
+    twice_with_files(DAMAGED.0, |side| {
         let ((places, old), survey) = parts.next().ok_or(DAMAGED)?;
         let plan = &mut plans[side];
         let carried = carried(jobs[side], plan, places, old, &survey);
@@ -76,6 +78,7 @@ fn continue_from(carried: Carried, survey: Survey, plan: &mut Plan) {
         let path = numbered(&result.path, carried.next.runs);
         if path != result.path {
             result.successor = Some(numbered(&result.path, carried.next.runs + 1));
+            result.predecessor = Some(numbered(&result.path, carried.next.runs.saturating_sub(1)));
             result.path = path;
         }
     }
@@ -98,7 +101,7 @@ fn survey(
         Some((found.len(), found.modified().ok()?))
     };
     let before = Vec::from_iter(plans[0].reading.files().map(|path| (path, stamp(path))));
-    let surveys = twice("an input", |side| {
+    let surveys = twice_with_files("an input", |side| {
         Survey::of(jobs[side], &plans[side], &headers[side])
     });
     // The sides read one after the other, so they also differ if somebody is still writing.

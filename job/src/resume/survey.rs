@@ -9,12 +9,12 @@
 
 use super::content::{Content, has_records, is_pipe};
 use crate::feed::Source;
-use crate::file::patterns::resolved;
 use crate::job::Job;
 use crate::plan::Plan;
 use crate::read::intake::{self, Opener};
 use crate::state::format::{CountedFile, Header};
 use pasc_console::exit::Failed;
+use pasc_console::links::resolved;
 use pasc_console::report::count;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::shown;

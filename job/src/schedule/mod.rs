@@ -7,10 +7,10 @@ mod clock;
 mod ending;
 mod next;
 mod outcome;
+mod recorded;
 mod timeline;
 
 use crate::feed::Feed;
-use crate::options::schedule::TimersBy;
 use crate::plan::{Delivery, Plan};
 use crate::state::format::Header;
 use next::Phase;
@@ -21,6 +21,7 @@ use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{Problem, Record, Whose};
 use pasc_vm::process::Statistics;
 use pasc_vm::program::HandlerKind;
+use recorded::Recorded;
 use std::collections::VecDeque;
 use timeline::Timeline;
 
@@ -84,14 +85,6 @@ pub struct Counts {
     pub(crate) lost: u64,
 }
 
-/// What only `--as-service` would have handled.
-#[derive(Default)]
-struct LeftOut {
-    has_due_timers: bool,
-    own_messages: u64,
-    late_inputs: u64,
-}
-
 pub struct Schedule<'a> {
     pub plan: &'a Plan,
     pub feed: Feed<'a>,
@@ -120,11 +113,16 @@ pub struct Schedule<'a> {
     older_timers: Option<usize>,
     /// Whether the result of the input is still to come.
     is_waiting: bool,
-    /// Whether the trace has had a line that fires a timer.
-    has_timer_lines: bool,
-    /// Whether a late record can have changed the result; `None` until another system's file has one.
+    /// What the trace has itself, once that has mattered.
+    recorded: Option<Recorded>,
+    /// What the records so far have had.
+    seen: Recorded,
+    /// The messages to `self` that were left to the trace, less those that it has had.
+    undelivered: i64,
+    /// The inputs that the run has put between the records, unless it numbers all inputs itself.
+    added: u64,
+    /// Whether a late record can have changed the result; `None` until there is one.
     is_late_doubtful: Option<bool>,
-    left_out: LeftOut,
 }
 
 impl<'a> Schedule<'a> {
@@ -152,8 +150,7 @@ impl<'a> Schedule<'a> {
                 || plan.reading.files().count() > 1
                 || plan.reading.is_rearranged()
                 || plan.state.is_some()
-                || plan.is_service
-                || plan.timers == TimersBy::Auto,
+                || plan.reading.is_foreign(),
             held: None,
             next: Record::default(),
             last_line: 0,
@@ -161,9 +158,11 @@ impl<'a> Schedule<'a> {
             reported: 0,
             older_timers: None,
             is_waiting: false,
-            has_timer_lines: false,
+            recorded: Recorded::by_options(plan),
+            seen: Recorded::default(),
+            undelivered: 0,
+            added: 0,
             is_late_doubtful: None,
-            left_out: LeftOut::default(),
         }
     }
 
@@ -186,10 +185,7 @@ impl<'a> Schedule<'a> {
     /// Whether the present input is `on end` itself, in a run that must deliver whole results.
     pub(crate) fn is_end_of_job(&self) -> bool {
         let plan = self.plan;
-        self.is_ending()
-            && self.counts.consequences == 1
-            && plan.policy.is_strict
-            && plan.delivery != Delivery::Withhold
+        self.is_ending() && self.counts.consequences == 1 && plan.delivery != Delivery::Withhold
     }
 
     /// The records that it took to get here. A record that has not run yet can already have set the time.

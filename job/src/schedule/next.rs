@@ -1,12 +1,10 @@
 //! Decides which input comes next: a start, a message between processes, a timer, a record of a file, or the end.
 //!
-//! Messages are delivered in the order in which they were sent, before anything else. With one process whose timers the trace fires, records
-//! are handed over exactly as they are, damage included. Otherwise the run numbers the inputs of each process itself.
+//! Messages are delivered in the order in which they were sent, before anything else. With one process and one trace, records keep their
+//! ordinals, apart from a shift for the inputs between them, so that the machine refuses a repeated one. Otherwise the run numbers all inputs.
 
 use super::{Action, Input, Schedule, clock};
-use crate::machine::MAX_CONSEQUENCES;
-use crate::machine::start_before;
-use crate::options::schedule::TimersBy;
+use crate::machine::{MAX_CONSEQUENCES, start_before};
 use crate::read::Step;
 use pasc_console::exit::{Code, Failed};
 use pasc_host::guard::Damaged;
@@ -15,8 +13,6 @@ use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{MAX_TIME, Problem, Record, jsonl};
 use pasc_vm::end;
 
-/// A service can continue a long job in messages to `self`, so it gets a higher limit than [`MAX_CONSEQUENCES`].
-const MAX_SERVICE_CONSEQUENCES: u64 = 1_000_000;
 /// A report can send a message to `self` for each key, and each of those can lead to a few more.
 const CONSEQUENCES_PER_REPORTED: u64 = 8;
 
@@ -27,7 +23,7 @@ pub(super) enum Phase {
     Starting(usize),
     /// The timers up to this time fire before the held record.
     Before(u64),
-    /// In a service, the timers up to this time fire after a record.
+    /// The timers up to this time fire after a record.
     After(u64),
     /// The same after the last record.
     Last(u64),
@@ -155,7 +151,12 @@ impl Schedule<'_> {
     #[cold]
     fn skip_or_stop(&mut self, problem: Problem) -> Action {
         match problem {
-            Problem::Malformed(text) if self.plan.policy.allows(Cause::Malformed) => {
+            Problem::Malformed(text)
+                if self
+                    .plan
+                    .policy
+                    .allows(&Doubt::new(Cause::Malformed, &text)) =>
+            {
                 self.counts.malformed += 1;
                 Action::Doubt(Doubt::new(Cause::Malformed, text).into())
             }
@@ -225,40 +226,42 @@ impl Schedule<'_> {
             );
             return Ok(());
         }
+        let is_trace = !self.feed.source().options.is_foreign();
+        if let Some(process) = self.held.filter(|_| is_trace) {
+            self.note_record(process)?;
+        }
+        // The machine refuses a record of a recording that goes back in time.
+        let takes_late =
+            !is_trace || self.next.time >= self.timeline.now || !self.recorded().timers;
         let record = &mut self.next;
         let late = self.timeline.late;
-        let time = self
-            .timeline
-            .time_of(record.time, &self.feed, plan.is_service);
+        let time = self.timeline.time_of(record.time, &self.feed, takes_late);
         if time != record.time {
             record.time = time;
             record.crc = record.matching_crc();
         }
-        self.has_timer_lines |= Timers::is_order(&record.frame);
         self.phase = Phase::Before(time);
-        if self.timeline.late > late && self.is_late_doubtful.is_none() {
+        if self.timeline.late > late {
             self.judge_lateness();
         }
         Ok(())
     }
 
-    /// If the run goes on, one doubt at its end sums up all late records.
+    /// If all late records are allowed, one doubt at the end sums them up.
     #[cold]
     fn judge_lateness(&mut self) {
-        if self.feed.source().options.is_foreign() {
-            let mut programs = self.members.iter().map(|member| member.whose.program);
-            let is_doubtful = programs.any(clock::depends_on_time);
-            self.is_late_doubtful = Some(is_doubtful);
-            if is_doubtful && self.plan.policy.fails_on(Cause::Late) {
-                self.doubt(Cause::Late, self.timeline.first_late());
-            }
+        let mut programs = self.members.iter().map(|member| member.whose.program);
+        let is_doubtful = self
+            .is_late_doubtful
+            .get_or_insert_with(|| programs.any(clock::depends_on_time));
+        if *is_doubtful && !self.plan.policy.allows_everywhere(Cause::Late) {
+            self.doubt(Cause::Late, self.timeline.last_late(&self.feed));
         }
     }
 
     fn release(&mut self, time: u64) -> Result<Action, Failed> {
         let process = self.held.take().ok_or(Damaged("an input"))?;
         self.timeline.now = self.timeline.now.max(time);
-        self.note_due_timers();
         self.counts.records += 1;
         self.phase = Phase::After(self.timeline.now);
         let record = &mut self.input.record;
@@ -291,24 +294,21 @@ impl Schedule<'_> {
 
     #[inline(always)]
     fn propose_input(&mut self) -> Result<Action, Failed> {
-        let plan = self.plan;
         let process = self.input.process;
         self.counts.inputs += 1;
         self.counts.consequences += 1;
+        let (member, record) = (&mut self.members[process], &mut self.input.record);
         if self.renumbers {
-            self.members[process].ordinal += 1;
-            self.input.record.renumber(self.members[process].ordinal);
-        } else if self.is_ending() {
-            let ordinal = self.members[process].committed.saturating_add(1);
-            self.input.record.renumber(ordinal);
+            member.ordinal += 1;
+            record.renumber(member.ordinal);
+        } else if !self.input.is_record && !matches!(self.phase, Phase::Starting(_)) {
+            self.added += 1;
+            record.renumber(member.committed.saturating_add(1));
+        } else if self.added > 0 {
+            record.renumber(record.ordinal.saturating_add(self.added));
         }
-        let most = MAX_SERVICE_CONSEQUENCES + CONSEQUENCES_PER_REPORTED * self.reported;
-        let limit = if plan.is_service || self.is_ending() {
-            most
-        } else {
-            MAX_CONSEQUENCES
-        };
-        if self.counts.consequences > limit || self.queue.len() as u64 > most {
+        let limit = MAX_CONSEQUENCES + CONSEQUENCES_PER_REPORTED * self.reported;
+        if self.counts.consequences > limit || self.queue.len() as u64 > limit {
             return Err(self.endless(limit));
         }
         if self.members[process].has_stopped {
@@ -337,12 +337,10 @@ impl Schedule<'_> {
         )
     }
 
-    /// Takes the earliest timer that is due by a time, if the run fires timers in this phase.
+    /// Takes the earliest timer that is due by a time, unless the trace fires timers itself.
     #[inline(always)]
     fn fire(&mut self, until: u64) -> Option<(usize, Record)> {
-        if self.plan.timers == TimersBy::Trace
-            || !self.plan.is_service && !matches!(self.phase, Phase::Before(_))
-        {
+        if self.recorded.is_some_and(|recorded| recorded.timers) {
             return None;
         }
         let older = self.older_timers.take();
@@ -354,7 +352,6 @@ impl Schedule<'_> {
 
     #[inline(never)]
     fn fire_earliest(&mut self, until: u64, older: Option<usize>) -> Option<(usize, Record)> {
-        let is_service = self.plan.is_service;
         let running = self
             .members
             .iter()
@@ -367,30 +364,21 @@ impl Schedule<'_> {
                 .map(|(deadline, order)| (deadline, process, order))
         });
         let (deadline, process, order) = due.min()?;
-        if self.holds_damage() {
+        let order = order.to_vec();
+        if self.holds_damage() || self.recorded().timers {
             return None;
         }
-        let order = order.to_vec();
-        // In a service, only the timers that were set at the present instant can form an endless loop. The others fire first.
+        // Only the timers that were set at the present instant can form an endless loop. The others fire first.
         let older = older
             .filter(|_| deadline <= self.timeline.now)
             .unwrap_or_else(|| self.waiting_timers());
-        if is_service && older > 0 {
+        if older > 0 {
             self.counts.consequences = 0;
         }
         self.older_timers = Some(older.saturating_sub(1));
         self.timeline.now = self.timeline.now.max(deadline);
         self.members[process].timers.fired(&order);
         Some((process, Record::new(0, self.timeline.now, order)))
-    }
-
-    pub(super) fn note_due_timers(&mut self) {
-        if self.plan.timers == TimersBy::Trace && !self.plan.is_service {
-            self.left_out.has_due_timers |= self
-                .members
-                .iter()
-                .any(|member| member.timers.due(self.timeline.now).is_some());
-        }
     }
 
     pub(super) fn waiting_timers(&self) -> usize {

@@ -7,7 +7,7 @@ use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::Whose;
 use pasc_traces::doubt::Cause;
-use pasc_vm::error::{ErrorCode, Refusal};
+use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Handled;
 use pasc_vm::program::HandlerKind;
@@ -31,10 +31,8 @@ impl<'a> Schedule<'a> {
             // A report would reach its limit again after every later record.
             Some(_)
                 if handled.is_err_and(ErrorCode::is_limit) && self.plan.reading.is_foreign() => {}
-            // A service tries again. Waiting for the next input keeps a long gap from repeating the error endlessly.
-            Some(until) if handled.is_err() && self.plan.is_service => {
-                _ = member.timers.failed(&record.frame, until)
-            }
+            // The timer is tried again, as in a service. Waiting for the next input keeps a long gap from repeating the error endlessly.
+            Some(until) if handled.is_err() => _ = member.timers.failed(&record.frame, until),
             Some(_) => member.timers.succeeded(&record.frame),
             None => {}
         }
@@ -45,11 +43,7 @@ impl<'a> Schedule<'a> {
                 self.check_clock(*kind);
                 self.check_handlers(*kind);
             }
-            Ok(Handled::Refused(refusal)) => {
-                member.did.refused += 1;
-                self.left_out.late_inputs +=
-                    u64::from(*refusal == Refusal::Stale && record.time < self.timeline.now);
-            }
+            Ok(Handled::Refused(_)) => member.did.refused += 1,
             Ok(Handled::Done { handler, outputs }) => {
                 member.did.handled += 1;
                 member.committed = record.ordinal;
@@ -126,26 +120,18 @@ impl<'a> Schedule<'a> {
         }
         sender.did.sent += 1;
         let frame = Frame::parse(bytes).map_err(|_| OUTPUT)?;
-        let is_service = self.plan.is_service || self.is_ending();
         let receiver = self
             .members
             .iter()
             .position(|member| member.whose.own == frame.destination);
-        if !is_service || receiver != Some(self.input.process) {
+        let is_own = receiver == Some(self.input.process);
+        let is_left_to_trace = is_own && !self.is_ending() && self.recorded().own_messages;
+        if !is_own || is_left_to_trace {
             emit(self.whose(), &frame, bytes)?;
         }
-        match receiver {
-            Some(receiver) if is_service || self.members.len() > 1 => {
-                self.queue.push_back((receiver, bytes.to_vec()))
-            }
-            Some(_) => {
-                self.left_out.own_messages += 1;
-                // If the run goes on, one doubt at its end counts them all.
-                if self.plan.policy.fails_on(Cause::Undelivered) {
-                    self.doubt_own_messages();
-                }
-            }
-            None => {}
+        self.undelivered += i64::from(is_left_to_trace);
+        if let Some(receiver) = receiver.filter(|_| !is_left_to_trace) {
+            self.queue.push_back((receiver, bytes.to_vec()));
         }
         Ok(())
     }

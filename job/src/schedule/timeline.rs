@@ -18,6 +18,7 @@ pub(crate) struct Timeline {
     is_continued: bool,
     /// The inputs that ran later than their own time.
     pub(crate) late: u64,
+    last_delay: u64,
     /// The longest of those delays, and its place.
     latest: (u64, String),
     /// The time and position of the last record that had a time.
@@ -68,6 +69,7 @@ impl Timeline {
         let earliest = if takes_late { self.now } else { self.start };
         if time < earliest {
             self.late += 1;
+            self.last_delay = earliest - time;
             self.precedes_state |= self.is_continued && time < self.start;
             if earliest - time > self.latest.0 {
                 self.latest = (earliest - time, feed.place());
@@ -76,9 +78,9 @@ impl Timeline {
         time.max(earliest)
     }
 
-    /// Describes the first late record, before it runs.
-    pub(super) fn first_late(&self) -> String {
-        let (delay, place) = &self.latest;
+    /// Describes the feed's last record, which is late.
+    pub(super) fn last_late(&self, feed: &Feed) -> String {
+        let (delay, place) = (&self.last_delay, feed.place());
         format!(
             "{place}: this record is {} older than an earlier one, so it would run at the wrong time{}",
             times::length(*delay),

@@ -1,6 +1,7 @@
 //! The doubts that come from the machines: inputs that commit nothing, caught limits, and invariants at the end.
 
 use super::{Rejection, World, agreed};
+use crate::doubts::code_of;
 use crate::limits;
 use crate::machine::{Process, ended};
 use crate::plan::Delivery;
@@ -66,7 +67,9 @@ impl World<'_> {
                     });
                 }
                 // Once the state is full, every later record may find it so.
-                if error.code == ErrorCode::StateFull && std::mem::replace(&mut self.was_full, true)
+                if error.code == ErrorCode::StateFull
+                    && self.schedule().plan.policy.allows_everywhere(Cause::Failed)
+                    && std::mem::replace(&mut self.was_full, true)
                 {
                     self.sides
                         .iter_mut()
@@ -92,7 +95,12 @@ impl World<'_> {
                 Delivery::Commit | Delivery::Print => side.judge(&doubt),
             }
         })?;
-        let code = self.sides[0].code_of(doubt.cause);
+        let is_allowed = self.schedule().plan.policy.allows(&doubt);
+        let code = if is_allowed {
+            Code::Done
+        } else {
+            code_of(doubt.cause)
+        };
         self.code = self.code.max(code);
         if is_shown {
             let severity = if code == Code::Done {
@@ -117,11 +125,8 @@ impl World<'_> {
         self.doubt(&Doubt::new(Cause::CaughtLimit, text))
     }
 
-    /// The invariants that do not hold now, or cannot be checked even with limits that grow with the state. `skipped` has invariants after their processes.
-    pub fn final_invariants(
-        &mut self,
-        skipped: &[(usize, HandlerId)],
-    ) -> Result<Vec<Doubt>, Failed> {
+    /// The invariants that do not hold now, or cannot be checked even with limits that grow with the state.
+    pub fn final_invariants(&mut self) -> Result<Vec<Doubt>, Failed> {
         self.agree_on("the result of an invariant", |schedule, machines| {
             let mut doubts = Vec::new();
             for (process, machine) in machines.iter_mut().enumerate() {
@@ -132,9 +137,7 @@ impl World<'_> {
                 let limits = limits::grown(schedule.plan, process, machine);
                 machine.vm.set_limits(&limits);
                 let place = format!("{}: at the end of the run", member.whose.own);
-                for invariant in
-                    invariants(member.whose.program).filter(|id| !skipped.contains(&(process, *id)))
-                {
+                for invariant in invariants(member.whose.program) {
                     let found = check_invariant(machine, invariant, &limits);
                     if let Some(doubt) = found.map_err(|failure| ended(&place, &failure))? {
                         doubts.push(Doubt::new(doubt.cause, format!("{place}, {}", doubt.text)));

@@ -28,15 +28,16 @@ pub use report::confirm_success;
 pub use start::{run, start_machines};
 pub use watcher::{Rejection, Role, Watcher};
 
-use crate::commit::Draft;
-use crate::feed::skippable;
+use crate::feed::{skippable, unconfirmed};
 use crate::machine::{Process, ended};
 use crate::plan::Delivery;
 use crate::read::Parser;
 use crate::schedule::Action;
 use crate::{code_check, limits};
+use pasc_console::draft::Draft;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
+use pasc_console::output::begin_records;
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
 use pasc_host::config::ModeName;
@@ -64,6 +65,8 @@ pub struct World<'a> {
     is_answered: bool,
     /// Whether a full state has been reported.
     was_full: bool,
+    /// Whether anything has gone to stdout.
+    has_printed: bool,
     code: Code,
     progress: Progress,
     share: Arc<prompt::Share>,
@@ -122,7 +125,7 @@ impl<'a> World<'a> {
         let is_left_to_watcher =
             self.role.is_test || self.role.is_question || self.role.injects_faults;
         if !is_left_to_watcher && !self.is_closed() {
-            for doubt in self.final_invariants(&[])? {
+            for doubt in self.final_invariants()? {
                 self.doubt(&doubt)?;
             }
         }
@@ -139,7 +142,7 @@ impl<'a> World<'a> {
         let action = agreed(&mut self.sides, "an input", |side| {
             let action = side.next_action();
             if let Ok(Action::Stop(problem)) = &action
-                && matches!(&**problem, Problem::Broken(why) if why.is_out_of_memory())
+                && matches!(&**problem, Problem::Broken(why) if why.is_from_system())
             {
                 shortage = Some(problem.clone());
             }
@@ -158,15 +161,14 @@ impl<'a> World<'a> {
         }
         let schedule = self.schedule();
         let parser = schedule.feed.parser();
-        if let Problem::Malformed(text) = &problem
-            && schedule.plan.policy.is_strict
-        {
+        if let Problem::Malformed(text) = &problem {
             let mut advice = parser.and_then(Parser::advice);
             if schedule.feed.source().options.is_foreign() {
                 advice =
                     Some("`--malformed-as MESSAGE` passes such records to the program".to_owned());
             }
-            let advice = advice.map(|advice| format!("\n   = {advice}"));
+            let mut advice = advice.map(|advice| format!("\n   = {advice}"));
+            advice.get_or_insert_default().extend(unconfirmed(parser));
             let doubt = Doubt::new(
                 Cause::Malformed,
                 format!("{text}{}", advice.unwrap_or_default()),
@@ -316,6 +318,9 @@ impl<'a> World<'a> {
     /// Moves what the sides have printed to stdout's buffers.
     #[inline]
     fn pass_on(&mut self) -> Result<(), Failed> {
+        if !self.has_printed && !self.sides[0].stdout.printed.is_empty() {
+            self.begin_printing();
+        }
         let out = &self.out;
         match &mut self.sides[..] {
             [first, second]
@@ -329,6 +334,15 @@ impl<'a> World<'a> {
             sides => out
                 .lock()
                 .write(sides[0].stdout.printed.drain(..).as_slice()),
+        }
+    }
+
+    /// With checksums, the missing last line already tells a reader of a failure.
+    #[cold]
+    fn begin_printing(&mut self) {
+        self.has_printed = true;
+        if !self.schedule().plan.stdout.has_checksums {
+            begin_records();
         }
     }
 

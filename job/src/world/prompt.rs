@@ -1,9 +1,8 @@
 //! The files of a run, as the system gives them. Finished outputs leave before every call that can block, whichever stage above makes it.
 
 use crate::read::intake::{Source, SystemFile};
-use pasc_console::interrupt;
 use pasc_console::output::Standard;
-use std::fs::{File, Metadata};
+use std::fs::Metadata;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -55,14 +54,8 @@ struct Prompt {
 pub(super) fn open(path: &Path, out: &Shared, share: &Arc<Share>) -> io::Result<Box<dyn Source>> {
     // Opening a named pipe blocks too.
     flush(out)?;
-    let file = if path.as_os_str() == "-" {
-        interrupt::stdin()?
-    } else {
-        pasc_traces::inputs::note(path);
-        File::open(path)?
-    };
     Ok(Box::new(Prompt {
-        file: SystemFile::new(file)?,
+        file: SystemFile::open(path)?,
         out: out.clone(),
         share: share.clone(),
         is_ready: false,
@@ -79,14 +72,9 @@ fn flush(out: &Shared) -> io::Result<()> {
 }
 
 impl Prompt {
-    fn wait(&self) -> io::Result<()> {
-        if let Some(file) = self.file.blocking() {
+    fn flush_before_waiting(&self) -> io::Result<()> {
+        if self.file.can_block() {
             flush(&self.out)?;
-            interrupt::wait_for(file);
-        }
-        // Ctrl-C also ends the program that feeds the pipe, and its half-written line must not count as a record.
-        if interrupt::is_requested() {
-            return Err(io::Error::other("interrupted"));
         }
         Ok(())
     }
@@ -94,7 +82,7 @@ impl Prompt {
 
 impl Source for Prompt {
     fn peek(&mut self, buffer: &mut [u8]) -> Option<io::Result<usize>> {
-        if let Err(error) = self.wait() {
+        if let Err(error) = self.flush_before_waiting() {
             return Some(Err(error));
         }
         self.is_ready = true;
@@ -109,7 +97,7 @@ impl Source for Prompt {
 impl Read for Prompt {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if !std::mem::take(&mut self.is_ready) {
-            self.wait()?;
+            self.flush_before_waiting()?;
         }
         let count = self.file.read(buffer)?;
         self.share.read_bytes.fetch_add(count as u64, Relaxed);

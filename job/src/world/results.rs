@@ -2,14 +2,15 @@
 
 use super::{World, agreed};
 use crate::code_check;
-use crate::commit::Draft;
 use crate::machine::ended;
 use crate::plan::{Delivery, Plan};
+use pasc_console::draft::{Draft, create_folder_of};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::whole_file;
 use pasc_console::report::say;
+use pasc_console::target::whole_file;
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
+use std::io::Write;
 
 const BUFFER_BYTES: usize = 1 << 16;
 
@@ -26,10 +27,15 @@ pub(super) fn drafts(plans: &[Plan; 2]) -> Result<Vec<Option<Draft>>, Failed> {
     let mut drafts = Vec::new();
     for (index, is_wanted) in wanted.into_iter().enumerate() {
         let paths = plans.each_ref().map(|plan| &*plan.results[index].path);
-        if is_wanted {
-            plans[0].results[index].protect(&plans[0].subjects)?;
-        }
-        drafts.push(is_wanted.then(|| Draft::create(paths)).transpose()?);
+        let create = || {
+            let result = &plans[0].results[index];
+            result.protect(&plans[0])?;
+            create_folder_of(&result.path)?;
+            let mut draft = Draft::create(paths, false)?;
+            draft.model = result.predecessor.clone();
+            Ok::<_, Failed>(draft)
+        };
+        drafts.push(is_wanted.then(create).transpose()?);
     }
     Ok(drafts)
 }
@@ -47,7 +53,8 @@ impl World<'_> {
 
     fn write_result(&mut self, index: usize) -> Result<(), Failed> {
         if let Some(draft) = &mut self.drafts[index] {
-            draft.write(&self.sides[0].results[index].printed)?;
+            let written = draft.write_all(&self.sides[0].results[index].printed);
+            written.map_err(|error| draft.failed(&error))?;
             agreed(&mut self.sides, "a result", |side| {
                 let result = &mut side.results[index];
                 result.sum.add(&result.printed);
@@ -106,14 +113,15 @@ impl World<'_> {
                 .scrub(0..usize::MAX)
                 .map_err(|failure| ended("the final state", &failure))?;
         }
+        let mut devices = Vec::new();
         for (index, result) in self.schedule().plan.results.iter().enumerate() {
             self.write_result(index)?;
-            match (&self.drafts[index], self.sides.last()) {
+            match (&mut self.drafts[index], self.sides.last()) {
                 (Some(draft), Some(side)) => {
                     draft.seal(&side.results[index].sum)?;
                     result.protect_numbered(&side.results[index].sum)?;
                 }
-                _ => whole_file(&result.path, &self.take_result(index)?)?,
+                _ => devices.push((index, &result.path)),
             }
         }
         let saves_state = self
@@ -125,6 +133,9 @@ impl World<'_> {
         }
         code_check::check()?;
         self.stop_if_interrupted()?;
+        for (index, path) in devices {
+            whole_file(path, &self.take_result(index)?)?;
+        }
         for side in &self.sides {
             let is_written = side.results.iter().all(|result| result.printed.is_empty());
             let is_sound = !side.schedule.has_failed && side.code() == Code::Done;

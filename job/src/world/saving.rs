@@ -4,11 +4,11 @@
 //! second copy.
 
 use super::{World, agreed};
-use crate::commit::Draft;
 use crate::job::previous;
 use crate::machine::ended;
 use crate::state::format::{self, Flaw, Header};
 use crate::state::{self, Carried};
+use pasc_console::draft::Draft;
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use std::fs::File;
@@ -40,7 +40,7 @@ impl<'a> World<'a> {
         for header in &mut headers {
             header.checksum = snapshot.2.checksum;
         }
-        draft.fill(|out| format::write(out, &headers[0], snapshot))?;
+        format::write(draft, &headers[0], snapshot).map_err(|error| draft.failed(&error))?;
         seal(draft, &headers[headers.len() - 1])?;
         if self.carried()?[0].places.starts_empty {
             return Ok(());
@@ -69,12 +69,11 @@ impl<'a> World<'a> {
         let paths = carried.map(|carried| previous(&carried.places.new));
         let draft = self
             .previous_draft
-            .insert(Draft::create(paths.each_ref().map(|path| &**path))?);
-        draft.resemble(old)?;
-        draft.fill(|out| {
-            format::write_header(out, &written)?;
-            io::copy(&mut source, out).map(drop)
-        })?;
+            .insert(Draft::create(paths.each_ref().map(|path| &**path), true)?);
+        draft.model = Some(old.clone());
+        let copied =
+            format::write_header(draft, &written).and_then(|()| io::copy(&mut source, draft));
+        copied.map_err(|error| draft.failed(&error))?;
         seal(draft, &expected)
     }
 
@@ -110,7 +109,7 @@ impl<'a> World<'a> {
     }
 }
 
-fn seal(draft: &Draft, expected: &Header) -> Result<(), Failed> {
+fn seal(draft: &mut Draft, expected: &Header) -> Result<(), Failed> {
     let found = draft.read_back(|file| match format::verify(file) {
         Err(Flaw::Unreadable(error)) => Err(error),
         found => Ok(found.ok()),

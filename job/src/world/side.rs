@@ -4,9 +4,10 @@
 //! and text, and the [world](super) carries out what both have proposed.
 
 use super::stats;
-use crate::doubts::{self, Tally};
+use crate::doubts::{Tally, code_of};
 use crate::feed::Feed;
 use crate::machine::{Machines, ended};
+use crate::output::{INVALID_DATE, has_invalid_date_in};
 use crate::plan::{Delivery, Plan};
 use crate::printer::{Printer, Printing};
 use crate::read::intake::Opener;
@@ -134,9 +135,7 @@ impl<'a> Side<'a> {
     #[cold]
     pub(super) fn judge(&mut self, doubt: &Doubt) -> Result<bool, Failed> {
         let is_shown = self.tally.add(doubt.cause);
-        if self.schedule.plan.policy.fails_on(doubt.cause) {
-            return Err(doubts::failure(doubt));
-        }
+        self.schedule.plan.policy.judge(doubt)?;
         Ok(is_shown)
     }
 
@@ -151,6 +150,7 @@ impl<'a> Side<'a> {
             if !is_withheld {
                 has_invalid_date |= channel.print_frame(whose, frame, bytes)?;
             } else if channel.printer.takes(frame) {
+                has_invalid_date |= has_invalid_date_in(whose.program, frame);
                 self.withheld.push(bytes.to_vec());
             }
             Ok(())
@@ -163,10 +163,7 @@ impl<'a> Side<'a> {
 
     #[cold]
     fn doubt_invalid_date(&mut self) {
-        let text = format!(
-            "{}: an output has a `Date` that does not exist; calculate dates with `date.add_days` and `date.add_months`, and use an `option<Date>` for a missing one",
-            self.schedule.place()
-        );
+        let text = format!("{}: {INVALID_DATE}", self.schedule.place());
         self.schedule.doubt(Cause::InvalidDate, text);
     }
 
@@ -248,17 +245,6 @@ impl<'a> Side<'a> {
         all.collect()
     }
 
-    /// The exit code for a failed or refused input. In a trace, a refusal can be intended.
-    pub(super) fn code_of(&self, cause: Cause) -> Code {
-        let plan = self.schedule.plan;
-        match cause {
-            _ if plan.policy.allows(cause) => Code::Done,
-            Cause::Failed => Code::Runtime,
-            _ if plan.policy.is_strict || plan.reading.is_foreign() => Code::Io,
-            _ => Code::Done,
-        }
-    }
-
     /// The exit code that the counts call for, unless the watcher decides.
     pub(super) fn code(&self) -> Code {
         if self.schedule.plan.delivery == Delivery::Withhold {
@@ -271,9 +257,10 @@ impl<'a> Side<'a> {
             ]
         };
         let losses = self.schedule.members.iter().flat_map(losses);
-        let causes = losses.filter(|(_, count)| *count > 0);
+        let policy = &self.schedule.plan.policy;
+        let causes = losses.filter(|(cause, count)| *count > 0 && !policy.allows_somewhere(*cause));
         causes
-            .map(|(cause, _)| self.code_of(cause))
+            .map(|(cause, _)| code_of(cause))
             .fold(Code::Done, Code::max)
     }
 }

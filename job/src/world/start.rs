@@ -8,7 +8,7 @@ use crate::plan::Plan;
 use crate::read::intake::Opener;
 use crate::resume::Start;
 use crate::state::Carried;
-use pasc_console::exit::{Code, Failed};
+use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::interrupt::Deferred;
 use pasc_console::output::Standard;
 use pasc_console::pause;
@@ -16,7 +16,6 @@ use pasc_console::progress::Progress;
 use pasc_console::report::say;
 use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
-use pasc_host::sides::twice;
 use pasc_vm::extension::observer;
 use pasc_vm::process::Failure;
 use pasc_vm::record::stream::Image;
@@ -61,6 +60,7 @@ pub fn run<'a>(
         role: watcher.role(),
         is_answered: false,
         was_full: false,
+        has_printed: false,
         code: Code::Done,
         progress: Progress::of("input"),
         share,
@@ -85,7 +85,7 @@ fn open_sides<'a>(
     }
     let open = for_both_sides(open);
     let mut sides = Vec::new();
-    twice("an input", |side| {
+    twice_with_files("an input", |side| {
         Side::open(&plans[side], open.clone()).map(|opened| sides.push(opened))
     })?;
     Ok(sides)

@@ -38,6 +38,8 @@ impl Checker<'_> {
         let mut marks = Marks {
             mailboxes,
             quotes_decimals: self.names.uses_library("decimal_text"),
+            quotes_dates: self.names.uses_library("date_text"),
+            quotes_by_default: self.is_service() && self.has_decimal_or_date(),
             ..Marks::default()
         };
         for (_, item) in self.names.items() {
@@ -51,6 +53,20 @@ impl Checker<'_> {
             self.names.intern(ty, Span::default());
         }
         marks
+    }
+
+    /// The module that makes a program a service declares this variable.
+    fn is_service(&self) -> bool {
+        self.names.items().iter().any(|(_, item)| {
+            matches!(&item.kind, ast::ItemKind::State(variables) if variables.iter().any(|it| it.name.text == "pasc_version"))
+        })
+    }
+
+    fn has_decimal_or_date(&self) -> bool {
+        let is_declared = |name| self.names.record(name).is_some();
+        self.names.decimal.or(self.names.date).is_some()
+            || is_declared("Decimal")
+            || is_declared("Date")
     }
 
     fn mark_message(&mut self, name: String, mark: &ast::Mark, marks: &mut Marks) {

@@ -2,7 +2,8 @@
 
 use crate::report::say;
 use pasc_host::guard::Damaged;
-use pasc_traces::{Problem, Unusable, reason};
+use pasc_host::sides::twice;
+use pasc_traces::{Problem, Unusable, is_from_system, reason};
 use std::fmt::Display;
 use std::io;
 use std::path::Path;
@@ -40,13 +41,18 @@ pub struct Failed {
     pub code: Code,
     /// The message, without the prefix `error: `.
     pub text: String,
+    /// See [`is_from_system`].
+    is_from_system: bool,
 }
 
 impl Failed {
     /// A failure with any code.
     pub fn new(code: Code, text: impl Into<String>) -> Failed {
-        let text = text.into();
-        Failed { code, text }
+        Failed {
+            code,
+            text: text.into(),
+            is_from_system: false,
+        }
     }
 
     /// Prints the failure and returns its code.
@@ -86,13 +92,19 @@ impl Failed {
             // What was written is not what was given.
             return Failed::new(Code::Trap, format!("{name}: {error}"));
         }
-        Failed::file(name, format_args!("cannot be written: {}", reason(error)))
+        Failed {
+            is_from_system: is_from_system(error),
+            ..Failed::file(name, format_args!("cannot be written: {}", reason(error)))
+        }
     }
 }
 
 impl From<Unusable> for Failed {
     fn from(unusable: Unusable) -> Failed {
-        Failed::new(Code::Io, unusable.to_string())
+        Failed {
+            is_from_system: unusable.is_from_system(),
+            ..Failed::new(Code::Io, unusable.to_string())
+        }
     }
 }
 
@@ -116,8 +128,37 @@ impl From<Damaged> for Failed {
     }
 }
 
+/// Like [`twice`], for work that calls the system. A call that fails for only one side is reported as what it is.
+pub fn twice_with_files<T: PartialEq + Send>(
+    name: &'static str,
+    mut compute: impl FnMut(usize) -> Result<T, Failed> + Send,
+) -> Result<[T; 2], Failed> {
+    let mut refusal = None;
+    let agreed = twice(name, |side| {
+        compute(side).inspect_err(|failed| {
+            refusal = refusal
+                .take()
+                .or(failed.is_from_system.then(|| failed.clone()));
+        })
+    });
+    agreed.map_err(|failed| refusal.unwrap_or(failed))
+}
+
 /// Ends the process at once, from any thread, because its code or constants are damaged. Buffered results are not written.
 pub fn trap(text: &str) -> ! {
+    abort(&Failed::new(Code::Trap, text))
+}
+
+/// Like [`trap`], with any code.
+pub fn abort(failed: &Failed) -> ! {
     let _unfinished = crate::unfinished::remove_all();
-    std::process::exit(Failed::new(Code::Trap, text).report() as i32)
+    end(failed.report())
+}
+
+/// Ends the process without returning, because a damaged return address could start the command again.
+pub fn end(code: Code) -> ! {
+    if code != Code::Done {
+        crate::output::mark_failure(false);
+    }
+    std::process::exit(code as i32)
 }

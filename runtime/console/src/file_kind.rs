@@ -4,7 +4,7 @@
 //! `.pascb`; such a file is replaced even if it is damaged.
 
 use crate::exit::Failed;
-use crate::output::names_descriptor;
+use crate::target::names_descriptor;
 use pasc_traces::{Objects, checksums, json};
 use serde_json::{Map, Value as Json};
 use std::fs::File;
@@ -28,6 +28,11 @@ const REPORT_KEYS: [[&str; 2]; 9] = [
     ["faults", "median_pause_ms"],
 ];
 
+const FOREIGN_EXTENSIONS: [&str; 17] = [
+    "7z", "arrow", "bz2", "db", "gz", "html", "numbers", "ods", "parquet", "pdf", "sqlite", "tsv",
+    "xls", "xlsx", "xml", "zip", "zst",
+];
+
 type Object = Map<String, Json>;
 
 /// What a command is about to write.
@@ -43,8 +48,7 @@ pub enum FileKind<'a> {
     JsonReport,
     Junit,
     Lcov,
-    /// Messages with these fields, as CSV, JSON Lines or frames. The fields can change between two runs, so a file counts as earlier
-    /// results if more than half of its columns are among them.
+    /// Messages with these fields, as CSV, JSON Lines or frames. A file with any other column may hold somebody's notes.
     Results(&'a [&'a str]),
     SimulationLog,
     Trace,
@@ -65,19 +69,11 @@ impl FileKind<'_> {
     }
 
     fn may_replace(self, path: &Path) -> io::Result<bool> {
-        let has_data = path
-            .metadata()
-            .is_ok_and(|found| found.is_file() && found.len() > 0);
-        if path.as_os_str() == "-" || !has_data || names_descriptor(path) || self.owns_name(path) {
+        if self.owns_name(path) {
             return Ok(true);
         }
-        let mut start = Vec::new();
-        File::open(path)?
-            .take(START_BYTES)
-            .read_to_end(&mut start)?;
-        let start = String::from_utf8_lossy(&start);
-        let start = start.trim_start_matches('\u{feff}').trim();
-        Ok(start.is_empty() || self.is_placeholder(path, start) || self.recognises(path, start))
+        let start = start_of(path)?;
+        Ok(start.is_empty() || self.is_placeholder(path, &start) || self.recognises(path, &start))
     }
 
     fn noun_and_extensions(self) -> (&'static str, &'static [&'static str]) {
@@ -155,13 +151,13 @@ impl FileKind<'_> {
             FileKind::Junit => has_markup("<testsuite"),
             FileKind::Lcov => start.starts_with("SF:") || start.starts_with("TN:"),
             FileKind::Results(fields) if start.starts_with('{') => first_is(&|first| {
-                is_output(first) || are_mostly_among(first.keys().map(String::as_str), fields)
+                is_output(first) || are_among(first.keys().map(String::as_str), fields)
             }),
             FileKind::Results(fields) => {
                 let header = start.lines().next().unwrap_or_default();
                 let columns = header.split([',', ';', '\t', '|']);
                 starts_with_message(path)
-                    || are_mostly_among(columns.map(|column| column.trim_matches('"')), fields)
+                    || are_among(columns.map(|column| column.trim_matches('"')), fields)
             }
             FileKind::SimulationLog => start.split_once(' ').is_some_and(|(seconds, _)| {
                 seconds.parse::<f64>().is_ok_and(|number| format!("{number:.6}") == seconds)
@@ -207,9 +203,42 @@ fn is_expectation(line: &Object) -> bool {
 }
 
 /// A nested field has columns such as `address.city`.
-fn are_mostly_among<'c>(columns: impl Iterator<Item = &'c str>, fields: &[&str]) -> bool {
-    let columns = columns.filter(|column| *column != checksums::NAME);
-    let (known, unknown): (Vec<_>, Vec<_>) =
-        columns.partition(|column| fields.contains(&column.split('.').next().unwrap_or(column)));
-    unknown.is_empty() || known.len() > unknown.len()
+fn are_among<'c>(columns: impl Iterator<Item = &'c str>, fields: &[&str]) -> bool {
+    let mut columns = columns.filter(|column| *column != checksums::NAME);
+    columns.all(|column| fields.contains(&column.split('.').next().unwrap_or(column)))
+}
+
+/// Refuses a name that promises a format which pasc does not write.
+pub fn check_name(path: &Path) -> Result<(), String> {
+    let extension = path.extension().unwrap_or_default().to_ascii_lowercase();
+    match FOREIGN_EXTENSIONS
+        .iter()
+        .find(|foreign| **foreign == extension)
+    {
+        Some(foreign) => Err(format!(
+            "pasc does not write `.{foreign}` files; choose another name, and convert that file afterwards"
+        )),
+        None => Ok(()),
+    }
+}
+
+/// Whether a file starts as a trace does.
+pub fn holds_trace(path: &Path) -> bool {
+    start_of(path).is_ok_and(|start| {
+        !start.is_empty()
+            && (FileKind::Trace.owns_name(path) || FileKind::Trace.recognises(path, &start))
+    })
+}
+
+/// It is empty unless replacing the path would lose something.
+fn start_of(path: &Path) -> io::Result<String> {
+    if path.as_os_str() == "-" || !path.is_file() || names_descriptor(path) {
+        return Ok(String::new());
+    }
+    let mut start = Vec::new();
+    File::open(path)?
+        .take(START_BYTES)
+        .read_to_end(&mut start)?;
+    let start = String::from_utf8_lossy(&start);
+    Ok(start.trim_start_matches('\u{feff}').trim().to_owned())
 }

@@ -89,12 +89,13 @@ mod unix {
             }
         };
         if !crate::unfinished::signals::is_ignored(SIGINT) {
-            // SAFETY: the handler only uses atomics, reads the clock and raises the signal, which are all async-signal-safe.
+            // SAFETY: the handler only uses atomics, reads the clock, writes and raises the signal, which are all async-signal-safe.
             CAUGHT.call_once(|| drop(unsafe { register(SIGINT, on_signal) }));
         }
     }
 
     pub(super) fn end() {
+        crate::output::mark_failure(true);
         let _ = emulate_default_handler(SIGINT);
     }
 

@@ -4,10 +4,11 @@
 //!
 //! This crate is internal to pasc, and has no stable API.
 
+pub mod draft;
 pub mod exit;
 pub mod file_kind;
 pub mod interrupt;
-mod links;
+pub mod links;
 mod outlet;
 pub mod output;
 pub mod pause;
@@ -16,4 +17,5 @@ pub mod report;
 pub mod review;
 mod streams;
 pub mod sum;
+pub mod target;
 pub mod unfinished;

@@ -2,22 +2,31 @@
 
 use std::fs::File;
 use std::io;
-use std::path::{Path, PathBuf};
+use std::path::{Component, Path, PathBuf};
 
 /// The limit of Linux.
 const MAX_LINKS: usize = 40;
 const DESCRIPTORS: [&str; 4] = ["/dev/stdout", "/dev/stderr", "/dev/fd", "/proc/self/fd"];
 
 /// The path itself, and then the target of each link in turn.
-fn chain(path: &Path) -> impl Iterator<Item = PathBuf> {
+fn chain(path: &Path) -> impl Iterator<Item = PathBuf> + use<> {
     let target = |link: &PathBuf| Some(link.with_file_name(link.read_link().ok()?));
     std::iter::successors(Some(path.to_owned()), target).take(MAX_LINKS)
 }
 
-/// The file that a path names, even through a link whose target is missing.
-pub(crate) fn destination(path: &Path) -> PathBuf {
-    let last = || chain(path).last().unwrap_or_default();
-    path.canonicalize().unwrap_or_else(|_| last())
+/// The one absolute path of a file, even if it does not exist yet.
+pub fn resolved(path: &Path) -> PathBuf {
+    let mut whole = PathBuf::new();
+    for part in Path::new(".").join(path).components() {
+        if part == Component::ParentDir {
+            whole.pop();
+        } else {
+            whole.push(part);
+        }
+        whole = chain(&whole).last().unwrap_or(whole);
+        whole = whole.canonicalize().unwrap_or(whole);
+    }
+    whole
 }
 
 /// The name of the descriptor, such as `/dev/stdout`, if the path leads to one.

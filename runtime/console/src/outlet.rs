@@ -3,16 +3,22 @@
 //! The buffers are compared right before each system call. A pipe gets only what it can take at once, so that no bytes wait inside a
 //! blocked call, where nothing could check them.
 
+use crate::report::printable;
 use std::hint::black_box;
 use std::io::{self, ErrorKind, Stdout, Write};
 use system::Device;
+pub(crate) use system::is_terminal;
 
 pub(crate) const BUFFER_BYTES: usize = 1 << 16;
+
+/// As a timeout of `poll`.
+const FOR_EVER: i32 = -1;
 
 pub(crate) struct Outlet {
     /// If it is there, a flush takes its lock and empties its buffer first.
     stdout: Option<Stdout>,
     buffers: [Buffer; 2],
+    is_terminal: bool,
 }
 
 #[derive(Default)]
@@ -31,6 +37,16 @@ impl Buffer {
 
     fn piece(&self) -> &[u8] {
         self.bytes.get(self.start..self.end).unwrap_or_default()
+    }
+
+    #[cold]
+    fn escape_controls(&mut self) {
+        let mut shown = Vec::new();
+        for chunk in self.waiting().utf8_chunks() {
+            shown.extend(printable(chunk.valid(), false).as_bytes());
+            shown.extend(chunk.invalid());
+        }
+        (self.bytes, self.start) = (shown, 0);
     }
 
     /// A piece ends with a line if it can, so that a run that stops leaves whole lines.
@@ -63,6 +79,7 @@ impl Outlet {
         Outlet {
             stdout,
             buffers: Default::default(),
+            is_terminal: is_terminal(),
         }
     }
 
@@ -79,6 +96,9 @@ impl Outlet {
         let mut lock = self.stdout.as_ref().map(Stdout::lock);
         lock.iter_mut().try_for_each(Write::flush)?;
         self.compare(Buffer::waiting)?;
+        if self.is_terminal {
+            self.buffers.iter_mut().for_each(Buffer::escape_controls);
+        }
         let mut device = None;
         for side in 0..2 {
             while !black_box(&self.buffers[side]).bytes.is_empty() {
@@ -89,7 +109,7 @@ impl Outlet {
                             ErrorKind::Interrupted | ErrorKind::WouldBlock
                         ) =>
                     {
-                        system::wait()
+                        system::wait_up_to(FOR_EVER);
                     }
                     written => written?,
                 }
@@ -145,6 +165,14 @@ impl Outlet {
     }
 }
 
+/// Writes a short line without any buffer. The command is failing already, so an error changes nothing.
+pub(crate) fn write_last(line: &[u8], is_urgent: bool) {
+    const URGENT_MS: i32 = 200;
+    if system::wait_up_to(if is_urgent { URGENT_MS } else { FOR_EVER }) {
+        let _ = system::write(line);
+    }
+}
+
 impl Drop for Outlet {
     fn drop(&mut self) {
         // A command that has not flushed is failing already.
@@ -183,15 +211,19 @@ mod system {
         stdout().write(bytes)
     }
 
-    /// Waits until stdout has room. After an error, the write reports the cause.
-    pub(super) fn wait() {
+    pub(crate) fn is_terminal() -> bool {
+        io::IsTerminal::is_terminal(&*stdout())
+    }
+
+    /// Waits until stdout has room, and returns whether it has. After an error, the write reports the cause.
+    pub(super) fn wait_up_to(millis: i32) -> bool {
         let mut entry = libc::pollfd {
             fd: libc::STDOUT_FILENO,
             events: libc::POLLOUT,
             revents: 0,
         };
         // SAFETY: the pointer is to one valid entry.
-        unsafe { libc::poll(&raw mut entry, 1, -1) };
+        unsafe { libc::poll(&raw mut entry, 1, millis) != 0 }
     }
 
     impl Device {
@@ -209,7 +241,7 @@ mod system {
             if matches!(self, Device::File | Device::Other) {
                 return usize::MAX;
             }
-            wait();
+            wait_up_to(super::FOR_EVER);
             libc::PIPE_BUF
         }
 
@@ -240,7 +272,13 @@ mod system {
         io::stdout().flush().map(|()| bytes.len())
     }
 
-    pub(super) fn wait() {}
+    pub(crate) fn is_terminal() -> bool {
+        false
+    }
+
+    pub(super) fn wait_up_to(_: i32) -> bool {
+        true
+    }
 
     impl Device {
         pub(super) fn new() -> Device {

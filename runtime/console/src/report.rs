@@ -59,7 +59,7 @@ pub fn is_terminal() -> bool {
 
 /// One line, or several, on the standard error.
 pub fn say(text: impl Display) {
-    let text = format!("{text}\n");
+    let text = printable(&format!("{text}\n"), coloured());
     let is_shown = RECORDING.with_borrow_mut(|recording| {
         recording.as_mut().is_none_or(|(recorded, is_shown)| {
             if recorded.len() < MAX_RECORDED_BYTES {
@@ -72,6 +72,35 @@ pub fn say(text: impl Display) {
         clear_progress();
         let _ = std::io::stderr().lock().write_all(text.as_bytes());
     }
+}
+
+/// Escapes what a terminal would act on, apart from tabs, the ends of lines and, if wanted, colours.
+pub(crate) fn printable(text: &str, keeps_colours: bool) -> String {
+    let is_colour = |rest: &str| {
+        let codes = rest
+            .strip_prefix("\x1b[")
+            .and_then(|rest| rest.split_once('m'));
+        let is_known = |code: &str| matches!(code.parse(), Ok(0 | 1 | 31..=37 | 91..=97));
+        codes.is_some_and(|(codes, _)| codes.split(';').all(is_known))
+    };
+    let mut shown = String::with_capacity(text.len());
+    for (at, character) in text.char_indices() {
+        // These two ranges reverse the direction of what follows.
+        let acts = character.is_control()
+            || matches!(character, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}');
+        let is_kept = || {
+            let rest = &text[at..];
+            rest.starts_with(['\n', '\t'])
+                || rest.starts_with("\r\n")
+                || keeps_colours && is_colour(rest)
+        };
+        if acts && !is_kept() {
+            shown.extend(character.escape_default());
+        } else {
+            shown.push(character);
+        }
+    }
+    shown
 }
 
 /// Replaces the progress line.

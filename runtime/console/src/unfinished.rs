@@ -26,7 +26,7 @@ impl Unfinished {
     ) -> Result<(T, Unfinished), E> {
         signals::watch();
         // A link stays a link: the file that it names is replaced.
-        let place = crate::links::destination(place);
+        let place = crate::links::resolved(place);
         let mut name = place.clone().into_os_string();
         name.push(format!(".{}.part", std::process::id()));
         let new = Unfinished {
@@ -57,6 +57,23 @@ impl Drop for Unfinished {
         let mut unfinished = all();
         unfinished.retain(|path| *path != self.path);
         remove(&self.path);
+    }
+}
+
+/// While this exists, a signal that ends the process removes a file.
+pub(crate) struct Watched(PathBuf);
+
+impl Watched {
+    pub(crate) fn new(path: &Path) -> Watched {
+        signals::watch();
+        all().push(path.to_owned());
+        Watched(path.to_owned())
+    }
+}
+
+impl Drop for Watched {
+    fn drop(&mut self) {
+        all().retain(|path| *path != self.0);
     }
 }
 
@@ -101,6 +118,7 @@ pub(crate) mod signals {
             std::thread::spawn(move || {
                 for signal in signals.forever() {
                     let _unfinished = super::remove_all();
+                    crate::output::mark_failure(true);
                     let _ = emulate_default_handler(signal);
                 }
             });

@@ -41,6 +41,7 @@ pub mod deferred;
 pub mod disk;
 pub mod embedded;
 pub mod extract;
+pub mod files;
 pub mod guard;
 mod header_words;
 pub mod known;

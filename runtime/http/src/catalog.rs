@@ -4,6 +4,7 @@ use crate::problem::Problem;
 use hyper::StatusCode;
 use pasc_core::service::{Version, calls};
 use pasc_traces::near::did_you_mean;
+use pasc_traces::notation::write::Dialect;
 use pasc_traces::{brief, json};
 use pasc_vm::Program;
 use pasc_vm::program::MessageId;
@@ -38,6 +39,7 @@ pub(crate) struct Catalog {
     open: BTreeSet<String>,
     /// By fingerprint, as the latest version with that message has it.
     statuses: BTreeMap<u64, StatusCode>,
+    dialect: Dialect,
 }
 
 impl Catalog {
@@ -49,9 +51,19 @@ impl Catalog {
         let routes = routes.map(|message| (active.program.message_name(message), message));
         let routes = routes.filter(|(name, _)| expose.is_none_or(|names| names.contains(name)));
         let earlier = Vec::from_iter(versions);
+        let marks = Marks::of(&active.program);
+        let had_records = earlier
+            .iter()
+            .chain([&active])
+            .any(pasc_core::service::answers_with_records);
         Some(Catalog {
+            dialect: Dialect {
+                quotes_integers: false,
+                decimals_are_records: had_records && !marks.quotes_decimals,
+                dates_are_records: had_records && !marks.quotes_dates,
+            },
             routes: routes.collect(),
-            open: Marks::of(&active.program).open,
+            open: marks.open,
             statuses: earlier
                 .iter()
                 .rev()
@@ -61,6 +73,13 @@ impl Catalog {
             earlier,
             active,
         })
+    }
+
+    pub(crate) fn dialect(&self, quotes_integers: bool) -> Dialect {
+        Dialect {
+            quotes_integers,
+            ..self.dialect
+        }
     }
 
     fn versions(&self) -> impl Iterator<Item = &Version> {
@@ -202,7 +221,7 @@ impl Catalog {
         json::quote(name, out);
         out.push_str(", \"body\": ");
         json::write_body(
-            json::Style::quoting(quotes_integers),
+            json::Style::Http(self.dialect(quotes_integers)),
             &program.types,
             record,
             body,

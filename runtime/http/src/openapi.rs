@@ -17,7 +17,7 @@ pub(crate) fn document(catalog: &Catalog, has_tokens: bool, quotes_integers: boo
     let Version {
         id, name, program, ..
     } = &catalog.active;
-    let mut schemas = Schemas::new(program, quotes_integers);
+    let mut schemas = Schemas::new(program, catalog.dialect(quotes_integers));
     let marks = Marks::of(program);
     let mut paths = json!({});
     for (name, message) in &catalog.routes {

@@ -1,9 +1,9 @@
 //! JSON Schemas of the language's types, in the form that `pasc_traces::json` reads and writes.
 
 use pasc_traces::json;
+use pasc_traces::notation::write::Dialect;
 use pasc_vm::Program;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
-use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Field, Type, TypeId, Variant};
 use serde_json::{Map, Value as Json, json};
 use std::collections::HashMap;
@@ -11,7 +11,7 @@ use std::collections::HashMap;
 /// Collects the records and enums that schemas refer to.
 pub(crate) struct Schemas<'p> {
     program: &'p Program,
-    quotes_integers: bool,
+    dialect: Dialect,
     /// Whether the schema that is being built is part of an open message. A type has a component for each case.
     is_open: bool,
     names: HashMap<(TypeId, bool), String>,
@@ -33,10 +33,10 @@ pub(crate) fn integer() -> Json {
 }
 
 impl<'p> Schemas<'p> {
-    pub(crate) fn new(program: &'p Program, quotes_integers: bool) -> Schemas<'p> {
+    pub(crate) fn new(program: &'p Program, dialect: Dialect) -> Schemas<'p> {
         Schemas {
             program,
-            quotes_integers,
+            dialect,
             is_open: false,
             names: HashMap::new(),
             components: Map::new(),
@@ -63,13 +63,15 @@ impl<'p> Schemas<'p> {
             _ if self.is_open && json::is_decimal(types, found) => {
                 json!({ "type": ["number", "string"], "format": "decimal" })
             }
-            _ if self.is_open && json::is_date(types, found) => {
+            _ if json::is_date(types, found)
+                && (self.is_open || !self.dialect.dates_are_records) =>
+            {
                 json!({ "type": "string", "format": "date" })
             }
-            _ if json::is_decimal(types, found) && Marks::quotes_decimals(types) => {
+            _ if json::is_decimal(types, found) && !self.dialect.decimals_are_records => {
                 json!({ "type": "string", "format": "decimal" })
             }
-            Type::Int | Type::Duration if self.quotes_integers => {
+            Type::Int | Type::Duration if self.dialect.quotes_integers => {
                 json!({ "type": "string", "format": "int64", "pattern": "^(0|-?[1-9][0-9]{0,18})$" })
             }
             Type::Int => integer(),
@@ -135,9 +137,9 @@ impl<'p> Schemas<'p> {
                     let mut text = String::new();
                     json::write_as(
                         if self.is_open {
-                            json::Style::Readable(Default::default())
+                            json::Style::Snapshot
                         } else {
-                            json::Style::quoting(self.quotes_integers)
+                            json::Style::Http(self.dialect)
                         },
                         &self.program.types,
                         field.ty,

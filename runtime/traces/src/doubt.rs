@@ -1,7 +1,7 @@
 //! Reasons why the result of a run may be incomplete or wrong. Readers and the driver raise them, and the run decides whether they fail it.
 
 macro_rules! causes {
-    ($($(#[$meaning:meta])* $variant:ident = $name:literal,)*) => {
+    ($($(#[$meaning:meta])* $variant:ident = $name:literal, $effect:literal;)*) => {
         /// The kind of a doubt. Each is narrow, because a false alarm teaches people to allow everything.
         #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
         pub enum Cause {
@@ -17,79 +17,90 @@ macro_rules! causes {
                     $(Cause::$variant => $name,)*
                 }
             }
+
+            /// What a run does if this cause is allowed.
+            pub fn effect(self) -> &'static str {
+                match self {
+                    $(Cause::$variant => $effect,)*
+                }
+            }
         }
     };
 }
 
 causes! {
     /// A handler ended with a runtime error.
-    Failed = "failed",
+    Failed = "failed", "goes on without the work of such inputs";
     /// The machine refused an input.
-    Refused = "refused",
+    Refused = "refused", "leaves such inputs out";
     /// A record cannot be read.
-    Malformed = "malformed",
+    Malformed = "malformed", "leaves such records out";
     /// The program has no handler for a record's type.
-    NoHandler = "no-handler",
+    NoHandler = "no-handler", "leaves such records out";
     /// The lines that were skipped as a title form a table.
-    SkippedTable = "skipped-table",
+    SkippedTable = "skipped-table", "leaves those lines out";
     /// A file has no bytes.
-    EmptyFile = "empty-file",
+    EmptyFile = "empty-file", "takes it as a file without records";
     /// A table ends inside a line, and without its footer.
-    CutOff = "cut-off",
+    CutOff = "cut-off", "counts the records that are there";
     /// A file with checksums was changed or cut off.
-    WrongChecksum = "wrong-checksum",
+    WrongChecksum = "wrong-checksum", "counts the file as it is";
     /// A message to `self` was not delivered.
-    Undelivered = "undelivered",
+    Undelivered = "undelivered", "leaves such messages out";
     /// A row looks like the total of the rows above it.
-    TotalsRow = "totals-row",
+    TotalsRow = "totals-row", "counts such a row as a record";
     /// A cell goes on after its closing quote.
-    BrokenQuotes = "broken-quotes",
+    BrokenQuotes = "broken-quotes", "keeps the quotes in such a cell";
     /// The lines of a quoted cell look like rows.
-    RowsInCell = "rows-in-cell",
+    RowsInCell = "rows-in-cell", "keeps those lines in one cell";
     /// A row has more cells than the table has columns, and `--short-rows` allows uneven rows.
-    LongRow = "long-row",
+    LongRow = "long-row", "drops the further cells";
+    /// A cell has a `'` in front of a formula's sign.
+    EscapedFormula = "escaped-formula", "keeps the `'` in the text";
     /// Two spellings that may mean different things match one name.
-    AmbiguousName = "ambiguous-name",
+    AmbiguousName = "ambiguous-name", "takes both spellings for that name";
     /// The points of a field could mark thousands, and its table has decimal commas.
-    AmbiguousNumber = "ambiguous-number",
+    AmbiguousNumber = "ambiguous-number", "takes the points for decimal points";
     /// An input has the same file or content twice.
-    DuplicateFile = "duplicate-file",
+    DuplicateFile = "duplicate-file", "counts its records twice";
     /// The state has a file's content under another name.
-    CopiedFile = "copied-file",
+    CopiedFile = "copied-file", "skips the file";
     /// The state has other content under a file's name.
-    ChangedFile = "changed-file",
+    ChangedFile = "changed-file", "counts the whole file again, on top of what the state has";
     /// A file is one that the state has, with more records.
-    GrownFile = "grown-file",
+    GrownFile = "grown-file", "counts the whole file again, on top of what the state has";
     /// A run that was taken back had counted a file that is now gone.
-    MissingFile = "missing-file",
+    MissingFile = "missing-file", "goes on without its records";
     /// The state has all files already.
-    NothingNew = "nothing-new",
+    NothingNew = "nothing-new", "lets such a run succeed without writing anything";
     /// A record is older than the one before it, and the program depends on the time.
-    Late = "late",
+    Late = "late", "runs such records at the latest time so far";
     /// A zone has moved a plain date to the day before, because it is read as a time.
-    MovedDate = "moved-date",
+    MovedDate = "moved-date", "keeps the day before";
     /// The program reads `now`, but no input has a time.
-    NoTime = "no-time",
+    NoTime = "no-time", "runs all records at one time";
     /// A timer is still set at the end.
-    PendingTimer = "pending-timer",
+    PendingTimer = "pending-timer", "ends the run without the work of such timers";
     /// A file has equal times, and mostly runs against its `order`.
-    WrongOrder = "wrong-order",
+    WrongOrder = "wrong-order", "runs the records in this order";
     /// A file lacks a field that the program declares.
-    MissingField = "missing-field",
+    MissingField = "missing-field", "gives such a field its default, or `none`";
+    /// No JSON record has a key that the program declares.
+    AbsentKey = "absent-key", "gives such a field its default, or `none`";
     /// An `attempt` caught a limit of the machine.
-    CaughtLimit = "caught-limit",
+    CaughtLimit = "caught-limit", "goes on without that work";
     /// A result has a `Date` that does not exist.
-    InvalidDate = "invalid-date",
+    InvalidDate = "invalid-date", "writes such a date as a record";
     /// An invariant is false at the end.
-    BrokenInvariant = "broken-invariant",
+    BrokenInvariant = "broken-invariant", "delivers the results all the same";
     /// An invariant reached a limit at the end.
-    UncheckedInvariant = "unchecked-invariant",
+    UncheckedInvariant = "unchecked-invariant", "delivers the results without that check";
 }
 
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Doubt {
     pub cause: Cause,
-    /// Where it arose, what happened, and which setting removes the cause.
+    /// What happened, and which setting removes the cause. If it is about a file, it starts with `FILE` or `FILE:LINE`.
     pub text: String,
 }
 

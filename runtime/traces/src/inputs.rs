@@ -36,3 +36,7 @@ pub fn contains(path: &Path) -> bool {
         .as_ref()
         .is_some_and(|all| path.canonicalize().is_ok_and(|it| all.contains(&it)))
 }
+
+pub fn all() -> Vec<PathBuf> {
+    inputs().iter().flatten().cloned().collect()
+}

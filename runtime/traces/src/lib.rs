@@ -36,4 +36,4 @@ pub use record::{MAX_TIME, Record, Whose};
 pub use records::objects::Objects;
 pub use summed::Output;
 pub use text::BYTE_ORDER_MARK;
-pub use unusable::{Problem, Unusable, brief, reason, shown};
+pub use unusable::{FAILURE_LINE, Problem, Unusable, brief, is_from_system, reason, shown};

@@ -49,6 +49,11 @@ pub fn error_text(error: &RuntimeError) -> String {
     {
         shown.source_line += &format!("\n   = {hint}");
     }
+    // The message of an `assert` can hold a cell, which must not pass for lines of the error.
+    shown
+        .values
+        .iter_mut()
+        .for_each(|value| *value = value.replace('\r', "\\r").replace('\n', "\\n"));
     shown.to_string()
 }
 

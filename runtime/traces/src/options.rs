@@ -43,6 +43,8 @@ pub struct TableOptions {
     /// Whether `\"` and `\\` in a quoted cell stand for a quote and a backslash.
     pub has_backslash_escapes: bool,
     pub keeps_spaces: bool,
+    /// Whether to remove a `'` in front of what a spreadsheet would run as a formula.
+    pub unescapes: bool,
     /// Whether a row may leave out the empty cells at its end.
     pub has_short_rows: bool,
     /// The start of the line at which the table ends.

@@ -9,7 +9,7 @@ use std::path::Path;
 #[error("{text}")]
 pub struct Unusable {
     text: String,
-    is_out_of_memory: bool,
+    is_from_system: bool,
 }
 
 impl Unusable {
@@ -18,7 +18,7 @@ impl Unusable {
         let text = format!("{name}: {problem}");
         Unusable {
             text,
-            is_out_of_memory: false,
+            is_from_system: false,
         }
     }
 
@@ -28,16 +28,24 @@ impl Unusable {
             return Unusable::file(name, error);
         }
         Unusable {
-            is_out_of_memory: error.kind() == io::ErrorKind::OutOfMemory,
+            is_from_system: is_from_system(error),
             ..Unusable::file(name, format_args!("cannot be read: {}", reason(error)))
         }
     }
 
-    /// Memory can run out for only one of two parsers, so this failure is no sign of corruption.
-    pub fn is_out_of_memory(&self) -> bool {
-        self.is_out_of_memory
+    /// See [`is_from_system`].
+    pub fn is_from_system(&self) -> bool {
+        self.is_from_system
     }
 }
+
+/// Whether the system has refused a call or memory. That can happen to only one of two sides, so it is no sign of corruption.
+pub fn is_from_system(error: &io::Error) -> bool {
+    error.raw_os_error().is_some() || error.kind() == io::ErrorKind::OutOfMemory
+}
+
+/// The last line on the stdout of a run that has failed. Every reader of pasc refuses it.
+pub const FAILURE_LINE: &str = "error: pasc has failed, so this output is incomplete\n";
 
 /// The name of a file as messages show it; `-` stands for the standard streams.
 pub fn shown(path: &Path, standard: &str) -> String {

@@ -97,7 +97,10 @@ pub(crate) fn watch(args: &WatchArgs) -> Result<Code, Failed> {
         }
         looks += 1;
         let nodes = Nodes::ask(&plan)?;
-        out.write(format!("{CLEAR}{}", nodes.describe(before.as_ref())).as_bytes())?;
+        let text = nodes.describe(before.as_ref());
+        // `out` would escape it. If stdout is broken, the next write says so.
+        let _ = std::io::Write::write_all(&mut std::io::stdout(), CLEAR.as_bytes());
+        out.write(text.as_bytes())?;
         out.flush()?;
         before = Some(nodes);
     }

@@ -136,7 +136,7 @@ fn a_large_variable_has_a_digest() {
 }
 
 #[test]
-fn a_broken_invariant_fails_an_exact_file_and_is_a_warning_for_a_loose_one() {
+fn a_broken_invariant_fails_an_exact_file_and_a_loose_one() {
     let project = Project::bank("exact_invariant", &[deposit("ann", 1), deposit("ann", 9)]);
     project.accept("");
     let saved = project.read("expected.jsonl");
@@ -148,7 +148,7 @@ fn a_broken_invariant_fails_an_exact_file_and_is_a_warning_for_a_loose_one() {
     }
     assert_eq!(project.read("expected.jsonl"), saved);
     project.write("expected.jsonl", "");
-    assert_has(&project.expect(RUN, 0), &format!("warning: {broken}"));
+    assert_has(&project.expect(RUN, 1), broken);
 }
 
 #[test]
@@ -158,7 +158,7 @@ fn an_invariant_that_reaches_a_limit_is_named() {
         "invariant",
         "invariant \"slow\" { sum(n for n in 0..100000) > 0 }\ninvariant",
     );
-    let said = project.expect(&format!("{RUN} --accept --limit instructions=1000"), 0);
+    let said = project.expect(&format!("{RUN} --accept --limit instructions=1000"), 1);
     assert_has(&said, "the invariant \"slow\" is no longer checked");
 }
 

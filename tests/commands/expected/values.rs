@@ -197,8 +197,13 @@ fn two_different_values_never_look_the_same_in_a_snapshot() {
         };
         project.write("sales.pasc", &source);
         project.write("trace.jsonl", &String::from_iter(values.iter().map(line)));
-        project.expect(&format!("{RUN} --accept"), 0);
-        assert!(!project.expect(RUN, 0).contains("note:"), "{ty}");
+        project.expect(&format!("{RUN} --accept --allow invalid-date"), 0);
+        let said = project.expect(RUN, 0);
+        let mut notes = said.lines().filter(|line| line.contains("note:"));
+        assert!(
+            notes.all(|note| note.contains("`invalid-date`")),
+            "{ty}: {said}"
+        );
         let saved = project.read("expected.jsonl");
         assert!(
             saved

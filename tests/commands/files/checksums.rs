@@ -65,15 +65,12 @@ fn verified_lines_are_those_of_a_run_without_checksums_and_damage_is_named() {
 #[test]
 fn the_output_of_a_failed_run_does_not_pass() {
     let desk = desk("checksums_failed");
-    for (parts, problem) in [
-        ("0", "the run failed with exit code 3"),
-        ("x", "no closing line"),
-    ] {
+    for parts in ["0", "x"] {
         desk.write("rows.csv", format!("name,parts\nann,1\nbob,{parts}\n"));
         desk.write("output", desk.pasc(&format!("{RUN} --checksums")).out);
         let ran = desk.pasc("verify output");
         assert_eq!(ran.code, 1);
-        assert_has(&ran.err, problem);
+        assert_has(&ran.err, "no closing line");
     }
 }
 

@@ -159,6 +159,11 @@ fn a_table_that_goes_on_below_the_footer_is_a_doubt() {
         with_footer(&format!("{month}Tax,included,97.13,EUR\n"), "Total"),
         3,
     );
+    assert_doubt(
+        with_footer(&format!("{month}Later,Shop,97.13,EUR\n"), "Total"),
+        Cause::SkippedTable,
+        "1 further line that could be data",
+    );
     let pairs = |rest: &str| with_footer(&format!("payee,amount\na,1\nTotal,60\n{rest}"), "Total");
     assert_doubt(pairs("b,5\n"), Cause::SkippedTable, "stdin:4:");
     assert_clean(pairs("Average,5\n"), 1);
@@ -312,7 +317,7 @@ fn two_spellings_that_differ_in_a_sign_are_a_doubt() {
         Cause::AmbiguousName,
         "`A+` and `A-` were read as `A`",
     );
-    let keys = bonds(&[r#"{"pm10":1}{"pm1_0":2}"#]);
+    let keys = bonds(&[r#"{"grade":"A","pm10":1}{"pm1_0":2}"#]);
     assert_doubt(keys, Cause::AmbiguousName, "`pm10` and `pm1_0`");
     let mut types = files(&["kind,payee,amount\nrow,a,1\nrow-,b,1\n"]);
     types.options.message = None;
@@ -321,7 +326,7 @@ fn two_spellings_that_differ_in_a_sign_are_a_doubt() {
 
     assert_clean(bonds(&["grade,pm10\nnot rated,1\nNOT_RATED,1\n"]), 2);
     assert_clean(bonds(&["grade,pm1_0,pm10\nA,1,2\n"]), 1);
-    assert_clean(bonds(&[r#"{"pm10":1}"#, r#"{"PM 1.0":2}"#]), 2);
+    assert_clean(bonds(&[r#"{"grade":"A","pm10":1}"#, r#"{"PM 1.0":2}"#]), 2);
 }
 
 #[test]
@@ -393,7 +398,7 @@ fn a_missing_column_or_a_misspelt_key_is_a_doubt() {
         Cause::MissingField,
         "no column for `Order.discount`",
     );
-    let misspelt = r#"{"payee": "a"} {"payee": "a", "Discuont": 1}"#;
+    let misspelt = r#"{"payee": "a", "line2": "", "updated_at": ""} {"payee": "a", "Discuont": 1}"#;
     assert_doubt(
         orders(&[misspelt]),
         Cause::MissingField,
@@ -407,9 +412,10 @@ fn a_missing_column_or_a_misspelt_key_is_a_doubt() {
         orders(&[&format!(r#"{misspelt} {{"payee": "a", "discount": 1}}"#)]),
         3,
     );
-    assert_clean(
+    assert_doubt(
         orders(&[r#"{"payee": "a", "line1": "", "created_at": "", "discount_code": ""}"#]),
-        1,
+        Cause::AbsentKey,
+        "no record had `Order.discount`, `Order.line2`, `Order.updated_at`",
     );
 }
 

@@ -156,19 +156,19 @@ fn no_row_is_left_out_or_misread_without_a_word() {
         (
             "name,amount\nTotal Fuel,1\nb,2\nTotal,3\n",
             "--footer Total",
-            0,
+            1,
             "the table goes on here",
         ),
         (
             "name,amount\na,1\nTotal Fuel,1\nb,x\nTotal,3\n",
             "--footer Total",
-            0,
+            1,
             "2 further lines that could be data",
         ),
         (
             "name,amount\na,1\n",
             "--trace other.csv",
-            0,
+            1,
             "other.csv has no column for `Row.amount`",
         ),
         (
@@ -183,7 +183,7 @@ fn no_row_is_left_out_or_misread_without_a_word() {
             5,
             "refused F10",
         ),
-        ("", "", 0, "warning: input: the file is empty"),
+        ("", "", 1, "error: input: the file is empty"),
         ("name,amount\n", "", 0, "has no records"),
     ] {
         let ran = desk.read(table, options);

@@ -24,7 +24,7 @@ fn one_run_can_feed_another() {
         "feed",
         "t: text, d: option<Decimal>, f: option<float>, w: option<duration>, u: option<User>",
     );
-    let bodies = r#"{"t": " a;\"b\"\nc", "d": -1.234, "f": "inf", "w": "-0.000001s", "u": {"user_id": 1, "tags": ["x,y"]}}
+    let bodies = r#"{"t": " a;\"b\"\nc", "d": -1.234, "f": "inf", "w": "1965-01-01T00:00:00.000001Z", "u": {"user_id": 1, "tags": ["x,y"]}}
 {"t": "", "d": null, "f": null, "w": null, "u": null}
 {"t": "null", "d": 0, "f": 0.5, "w": "2030-01-31T08:00:00.250Z", "u": null}"#;
     desk.write("first.jsonl", bodies);

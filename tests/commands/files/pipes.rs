@@ -36,6 +36,8 @@ fn finished_outputs_leave_before_a_read_that_blocks() {
         assert_eq!(answers.recv_timeout(PATIENCE).unwrap(), "{\"n\": 1}");
 
         signal(&child, "INT");
+        let last = answers.recv_timeout(PATIENCE).unwrap();
+        assert_eq!(last, pasc_traces::FAILURE_LINE.trim_end());
         let more = answers.recv_timeout(PATIENCE);
         assert_eq!(more, Err(std::sync::mpsc::RecvTimeoutError::Disconnected));
         let ended = child.wait_with_output().unwrap();

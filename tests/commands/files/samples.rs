@@ -10,7 +10,9 @@ fn project(name: &str, sample: &str, options: &str, fields: &[&str]) -> Desk {
     desk.write("sample", sample);
     assert_has(
         &desk
-            .must(&format!("new totals --sample sample {options}"))
+            .must(&format!(
+                "new totals --sample sample --copy-records {options}"
+            ))
             .err,
         "check both for private data",
     );
@@ -317,7 +319,7 @@ fn a_broken_sample_leaves_no_project() {
 }
 
 #[test]
-fn a_new_project_runs_traces_as_a_service_and_ignores_other_tables() {
+fn a_new_project_runs_further_traces_and_ignores_other_tables() {
     let desk = Desk::new("new_default", "");
     desk.must("new adder");
     std::fs::create_dir(desk.0.join("adder/traces")).unwrap();
@@ -326,7 +328,7 @@ fn a_new_project_runs_traces_as_a_service_and_ignores_other_tables() {
     desk.must("test adder --accept");
     assert_has(
         &desk.text("adder/traces/week.expected.jsonl"),
-        "--as-service",
+        "\"type\": \"Total\"",
     );
     assert_has(&desk.must("test adder --all").err, "2 traces passed");
 }

@@ -24,22 +24,18 @@ fn orders() -> String {
 }
 
 #[test]
-fn a_trace_runs_as_a_service_or_says_what_it_left_out() {
+fn a_trace_fires_timers_and_handles_messages_to_self() {
     let desk = Desk::new("service", SHOP);
     desk.write("trace.jsonl", orders());
-    let plain = desk.must("run main.pasc --trace trace.jsonl");
-    for part in [
-        "2 messages to `self`",
-        "timers that were due and 1 late input",
-    ] {
-        assert_has(&plain.err, &format!("left out {part}; add `--as-service`"));
-    }
+    let exact =
+        desk.must("run main.pasc --trace trace.jsonl --timers trace --allow refused,undelivered");
+    assert_has(&exact.err, "no line for 2 messages to `self`");
     assert_eq!(
-        plain.summary(),
+        exact.summary(),
         "handled 2, sent 2, unhandled 0, refused 1, failed 0",
         "setting a timer sends nothing"
     );
-    let served = desk.must("run main.pasc --trace trace.jsonl --as-service --output csv");
+    let served = desk.must("run main.pasc --trace trace.jsonl --allow late --output csv");
     assert_eq!(served.out, SEEN);
     assert_has(&served.err, "1 timer still set");
     assert_has(
@@ -47,7 +43,7 @@ fn a_trace_runs_as_a_service_or_says_what_it_left_out() {
         "1 input came late and ran at the latest time so far; the longest delay was 2s, at trace.jsonl:2",
     );
     assert_eq!(
-        desk.must("run main.pasc --trace trace.jsonl --advance 5s --output csv")
+        desk.must("run main.pasc --trace trace.jsonl --advance 5s --allow late --output csv")
             .out,
         format!("{SEEN}quiet,65\n")
     );
@@ -60,7 +56,7 @@ fn fields_give_the_type_time_and_sender() {
         "log.csv",
         "Event,At,Id\norder.placed,3,1\nping,4,\nship,4,9\nORDER_PLACED,1,2\norder.placed,60,3\n",
     );
-    let ran = desk.must("run main.pasc --trace log.csv --type-field event --time-field at --time-unit s --output csv");
+    let ran = desk.must("run main.pasc --trace log.csv --type-field event --time-field at --time-unit s --output csv --allow no-handler,late,pending-timer");
     assert_eq!(ran.out, SEEN);
     assert_has(&ran.err, "`ping` (1), `ship` (1)");
     assert_has(ran.summary(), "unhandled 2,");
@@ -82,7 +78,7 @@ fn a_long_gap_reaches_no_limit_but_an_endless_loop_does() {
         "param every: duration\nmessage Ping\ntimer tick\non Ping { set tick in every }\non timer tick { set tick in every }\n",
     );
     desk.write("log.csv", "day\n2030-01-01\n2030-01-13\n");
-    let run = "run main.pasc --trace log.csv --as Ping --time-field day --param every=";
+    let run = "run main.pasc --trace log.csv --as Ping --time-field day --allow pending-timer --param every=";
     assert_has(
         desk.must(&format!("{run}1s")).summary(),
         "handled 1036802, sent 0,",
@@ -97,10 +93,10 @@ fn a_failed_timer_is_tried_again_after_the_next_input() {
         "message Ping\ntimer check\nstate { n: int = 0 }\non Ping { n += 1; if n == 1 { set check in 1s } }\non timer check { assert n > 1 }\n",
     );
     desk.write("log.csv", "day\n2030-01-01\n2030-02-01\n2030-03-01\n");
-    let ran = desk.pasc("run main.pasc --trace log.csv --as Ping --time-field day");
+    let ran = desk.pasc("run main.pasc --trace log.csv --as Ping --time-field day --allow failed");
     assert_eq!(
         (ran.code, ran.summary()),
-        (3, "handled 4, sent 0, unhandled 0, refused 0, failed 1")
+        (0, "handled 4, sent 0, unhandled 0, refused 0, failed 1")
     );
 }
 
@@ -127,7 +123,9 @@ fn a_date_is_never_added_to_that_of_a_saved_state() {
         );
         assert_has(
             &desk
-                .must("run main.pasc --trace trace.jsonl --from backup --output bodies")
+                .must(
+                    "run main.pasc --trace trace.jsonl --from backup --output bodies --allow late",
+                )
                 .out,
             day,
         );

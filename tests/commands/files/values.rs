@@ -75,7 +75,7 @@ fn a_value_is_taken_if_nothing_is_lost() {
         "a: list<int>, b: bool, t: text, d: Decimal, k: Kind, u: User",
     );
     let record = r#"{"a": ["42", 42.0], "b": "TRUE", "t": 1.50, "d": 123456789012345678.91, "k": "card payment", "u": "{\"UserID\": 7, \"x\": 1}"}"#;
-    desk.reads(record, "", r#"{"a": [42, 42], "b": true, "t": "1.50", "d": 123456789012345678.91, "k": "CardPayment", "u": {"user_id": 7, "tags": []}}"#);
+    desk.reads(record, "--allow absent-key", r#"{"a": [42, 42], "b": true, "t": "1.50", "d": 123456789012345678.91, "k": "CardPayment", "u": {"user_id": 7, "tags": []}}"#);
     desk.refuses(
         record.replace("42.0", "42.5"),
         &["Row.a[1]: `42.5` is not a whole number"],
@@ -94,19 +94,19 @@ fn absent_and_empty_values_follow_the_declaration() {
     );
     let ran = desk.reads(
         "x,t,n,o\n1,,,\n",
-        "",
+        "--allow missing-field",
         r#"{"t": "", "n": 5, "o": null, "typo": null}"#,
     );
     assert_has(&ran.err, "warning: input has no column for `Row.typo`");
     assert_has(ran.summary(), "defaulted 1");
     let ran = desk.reads(
         r#"{"t": "a"}"#,
-        "",
+        "--allow absent-key",
         r#"{"t": "a", "n": 5, "o": 1, "typo": null}"#,
     );
     assert_has(
         &ran.err,
-        "warning: no record had `Row.n`, `Row.o`, `Row.typo`",
+        "warning: input: no record had `Row.n`, `Row.o`, `Row.typo`",
     );
     desk.refuses(r#"{"t": null}"#, &["Row.t", "`option<text>`"]);
     desk.refuses(r#"{"n": 1}"#, &["the field `t` is missing"]);

@@ -11,34 +11,47 @@ const LINE: &str = "{\"from\": \"a\", \"type\": \"Row\", \"body\": {\"n\": 1}}\n
 /// Handlers, a file, and options.
 type Case<'a> = [&'a str; 3];
 
-/// `advice` is part of the message. `lenient_code` is the exit code without `--strict`.
+/// The verdict is the same for a named program, a job file and a test. `advice` is part of the message.
 #[track_caller]
-fn raises(cause: &str, advice: &str, lenient_code: i32, case: Case, near_miss: Case) {
-    let desk = Desk::new(&format!("job_doubt_{cause}"), "");
-    let run = |[handlers, file, options]: Case, more: &str| {
+fn raises(cause: &str, advice: &str, case: Case, near_miss: Case) {
+    let desk = Desk::job(
+        &format!("doubt_{cause}"),
+        "",
+        "[input.rows]\nfile = 'input'\n",
+    );
+    let run = |command: &str, [handlers, file, options]: Case, more: &str| {
         desk.write("main.pasc", format!("{ROW}{handlers}"));
         desk.write("input", file);
-        desk.pasc(&format!(
-            "run main.pasc --trace input --stats=json {options} {more}"
-        ))
+        desk.pasc(&format!("{command} {options} {more}"))
     };
-    let strict = run(case, "--strict --allow wrong-checksum");
-    assert!(matches!(strict.code, 1 | 3 | 5), "{}", strict.err);
-    assert_has(&strict.err, &format!("`--allow {cause}`"));
-    assert_has(&strict.err, advice);
-    assert_has(&strict.out, &format!("\"doubts\":{{\"{cause}\":1}}"));
+    let named = "run main.pasc --trace input --stats=json";
+    let failed = run(named, case, "--allow wrong-checksum");
+    assert!(matches!(failed.code, 1 | 3 | 5), "{}", failed.err);
+    assert_has(&failed.err, &format!("`--allow {cause}`"));
+    assert_has(&failed.err, advice);
+    assert_has(&failed.out, &format!("\"doubts\":{{\"{cause}\":1}}"));
 
-    let allowed = run(case, &format!("--strict --allow {cause}"));
-    assert_eq!(allowed.code, 0, "{}", allowed.err);
-    assert_has(&allowed.err, "warning: ");
-    assert_eq!(run(case, "").code, lenient_code);
-
-    let fine = run(near_miss, "--strict");
-    assert!(
-        fine.code == 0 && !fine.out.contains("doubts"),
-        "{}",
-        fine.err
-    );
+    // A test saves a runtime error or a refusal as expected, and has its own form of output.
+    let test = "run main.pasc --trace input --expect saved.jsonl --accept";
+    let is_testable = !["failed", "refused"].contains(&cause) && !case[2].contains("--output");
+    for command in [named, "run"]
+        .into_iter()
+        .chain(is_testable.then_some(test))
+    {
+        desk.write("saved.jsonl", "");
+        let ran = run(command, case, "");
+        assert_eq!(ran.code, failed.code, "{command}: {}", ran.err);
+        let allowed = run(command, case, &format!("--allow {cause}"));
+        assert_eq!(allowed.code, 0, "{command}: {}", allowed.err);
+        assert_has(&allowed.err, "warning: ");
+        desk.write("saved.jsonl", "");
+        let fine = run(command, near_miss, "");
+        assert!(
+            fine.code == 0 && !fine.out.contains("doubts") && !fine.err.contains("warning"),
+            "{command}: {}",
+            fine.err
+        );
+    }
 }
 
 #[test]
@@ -48,7 +61,6 @@ fn a_failed_record() {
     raises(
         "failed",
         "division by zero",
-        3,
         [failing, RISING, "--as Row"],
         [caught, RISING, "--as Row"],
     );
@@ -61,9 +73,8 @@ fn a_refused_record() {
     raises(
         "refused",
         "out of order",
-        0,
+        [ADD, &late, "--timers trace"],
         [ADD, &late, ""],
-        [ADD, &late, "--as-service"],
     );
 }
 
@@ -74,7 +85,6 @@ fn a_malformed_record() {
     raises(
         "malformed",
         "--malformed-as",
-        5,
         [ADD, rows, "--as Row"],
         [&passing, rows, "--as Row --malformed-as Bad"],
     );
@@ -86,7 +96,6 @@ fn a_record_without_a_handler() {
     raises(
         "no-handler",
         "add `on Row`",
-        0,
         ["", RISING, "--as Row"],
         [guarded, RISING, "--as Row"],
     );
@@ -97,10 +106,9 @@ fn an_undelivered_message() {
     let program = "on Row(m) { if m.n > 0 { send self, Row { n: 0 } } }";
     raises(
         "undelivered",
-        "--as-service",
-        0,
+        "no line for 1 message",
+        [program, LINE, "--timers trace"],
         [program, LINE, ""],
-        [program, LINE, "--as-service"],
     );
 }
 
@@ -109,7 +117,6 @@ fn a_file_without_bytes() {
     raises(
         "empty-file",
         "input",
-        0,
         [ADD, "", "--as Row"],
         [ADD, "at,n\n", "--as Row"],
     );
@@ -122,7 +129,6 @@ fn a_late_record() {
     raises(
         "late",
         "`--order newest-first`",
-        0,
         [program, FALLING, options],
         [ADD, FALLING, options],
     );
@@ -136,7 +142,6 @@ fn a_clock_without_times() {
     raises(
         "no-time",
         "--time-field",
-        0,
         [&reading, RISING, "--as Row"],
         [&elsewhere, RISING, "--as Row"],
     );
@@ -150,7 +155,6 @@ fn a_pending_timer() {
     raises(
         "pending-timer",
         "`week` was due in 6d",
-        0,
         [program, RISING, options],
         [&cancelling, RISING, options],
     );
@@ -163,7 +167,6 @@ fn equal_times_against_the_order() {
     raises(
         "wrong-order",
         "`--order newest-first`",
-        0,
         [ADD, &tied, options],
         [ADD, FALLING, options],
     );
@@ -176,7 +179,6 @@ fn a_caught_limit() {
     raises(
         "caught-limit",
         "the limit is 1; `--limit outputs=",
-        0,
         tight,
         [program, RISING, "--as Row"],
     );
@@ -195,7 +197,6 @@ fn a_date_that_does_not_exist() {
         raises(
             "invalid-date",
             "`date.add_months`",
-            0,
             [&wrong, RISING, options],
             [&right, RISING, options],
         );
@@ -205,11 +206,10 @@ fn a_date_that_does_not_exist() {
 #[test]
 fn an_invariant_that_is_false_at_the_end() {
     let [broken, mended] =
-        [3, 1].map(|total| format!("{ADD}invariant \"it\" {{ total != {total} }}"));
+        [3, 2].map(|total| format!("{ADD}invariant \"it\" {{ total != {total} }}"));
     raises(
         "broken-invariant",
         "does not hold",
-        0,
         [&broken, RISING, "--as Row"],
         [&mended, RISING, "--as Row"],
     );
@@ -222,7 +222,6 @@ fn an_invariant_that_reaches_a_limit() {
     raises(
         "unchecked-invariant",
         "the limit is 1,000",
-        0,
         tight,
         [&program, RISING, "--as Row"],
     );
@@ -236,25 +235,80 @@ fn ten_doubts_of_a_cause_are_shown_and_the_rest_counted() {
         format!("who,amount\n{}", "nobody,1\n".repeat(25)),
     );
     let ran = desk.fails(
-        "run main.pasc --trace pay.csv --as Pay",
-        3,
+        "run main.pasc --trace pay.csv --as Pay --allow failed",
+        0,
         &["15 more doubts with the cause `failed`"],
     );
-    assert_eq!(ran.err.matches("error: ").count(), 10);
+    assert_eq!(ran.err.matches("warning: ").count(), 10);
     desk.fails("run", 3, &["failed 1", "`allow = [\"failed\"]`"]);
 }
 
 #[test]
-fn accepting_a_trace_shows_its_doubts() {
-    let desk = Desk::new(
-        "job_accept_doubts",
-        &format!("{ROW}on Row(m) {{ send self, m }}"),
+fn a_key_that_no_record_has() {
+    let program = "message Pay { n: int, fee: int = 0 }\non Pay(m) { total += m.n + m.fee }";
+    raises(
+        "absent-key",
+        "no record had `Pay.fee`",
+        [program, r#"{"n": 1, "charge": 2}"#, "--as Pay"],
+        [program, r#"{"n": 1} {"n": 1, "fee": 2}"#, "--as Pay"],
     );
-    desk.write("trace.jsonl", LINE);
-    assert_has(
-        &desk.must("test --accept").err,
-        "warning: this run left out 1 message to `self`",
+}
+
+#[test]
+fn a_quote_in_front_of_a_formula() {
+    let program = "message Place { name: text }\non Place(m) { total += m.name.len() }";
+    raises(
+        "escaped-formula",
+        "`--unescape`",
+        [program, "name,other\n'+north,a\n", "--as Place"],
+        [program, "name,other\n'tis,'+north\n", "--as Place"],
     );
+}
+
+#[test]
+fn a_doubt_can_be_allowed_for_one_file_or_line() {
+    let program = format!("{ROW}on Row(m) {{ total += 6 / m.n + now / 1d }}");
+    let desk = Desk::job(
+        "narrow_doubts",
+        &program,
+        "[input.rows]\nfile = '*.csv'\nas = 'Row'\ntime-field = 'at'\n",
+    );
+    for (cause, row, code) in [
+        ("malformed", "2030-01-05,x", 5),
+        ("failed", "2030-01-05,0", 3),
+        ("late", "2030-01-01,1", 1),
+    ] {
+        desk.write("a.csv", format!("at,n\n2030-01-05,1\n{row}\n{row}\n"));
+        desk.write("b.csv", format!("at,n\n2030-01-05,2\n{row}\n"));
+        for (allowed, next) in [
+            ("a.csv:3", "a.csv:4"),
+            ("a.csv", "b.csv:3"),
+            ("a", "a.csv:3"),
+        ] {
+            desk.fails(
+                &format!("run --allow {cause}:{allowed}"),
+                code,
+                &[&format!("error: {next}")],
+            );
+        }
+        desk.must(&format!("run --allow {cause}:a.csv,{cause}:b.csv:3"));
+    }
+    desk.fails("run --allow totals-row:a.csv:3", 2, &["not for one line"]);
+    desk.fails("run --allow no-time:a.csv", 2, &["the whole run"]);
+}
+
+#[test]
+fn converting_and_verifying_fail_on_a_doubt_too() {
+    let desk = Desk::new("job_doubt_of_tools", &format!("{ROW}{ADD}"));
+    desk.write("rows.csv", "who,n\nann,5\nbob,7\nTotal,12\n");
+    for tool in [
+        "verify main.pasc rows.csv",
+        "convert main.pasc rows.csv rows.jsonl",
+    ] {
+        desk.fails(&format!("trace {tool} --as Row"), 1, &["rows.csv:4"]);
+        assert!(!desk.has("rows.jsonl"));
+        desk.must(&format!("trace {tool} --as Row --allow totals-row"));
+    }
 }
 
 #[test]
@@ -271,7 +325,6 @@ fn a_table_that_is_cut_off_before_its_footer() {
     raises(
         "cut-off",
         "export it again",
-        0,
         [ADD, RISING.trim_end(), options],
         [ADD, &format!("{RISING}Total,3"), options],
     );
@@ -289,7 +342,6 @@ fn rows_below_the_footer_unlike_the_first_or_without_any_above() {
         raises(
             "skipped-table",
             "goes on here",
-            0,
             [ADD, &lost, options],
             [ADD, &quoted, options],
         );

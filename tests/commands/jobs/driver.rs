@@ -72,7 +72,7 @@ fn tools_take_the_options_of_a_run_or_those_of_the_snapshot() {
         "profile main.pasc --trace trace.csv",
         "inject main.pasc --trace trace.csv --samples 10",
         "trace verify main.pasc trace.csv",
-        "trace shrink main.pasc trace.csv small.jsonl",
+        "trace shrink main.pasc trace.csv small.jsonl --replace",
     ];
     desk.fails(tools[0], 5, &["--as MESSAGE"]);
     for tool in tools {

@@ -114,6 +114,6 @@ fn no_setting_accepts_a_report_that_has_failed() {
         SUMS.replace("Count { rows }", "Count { rows: 1 / (rows - 3) }"),
     );
     let ran = desk.fails("run --allow failed", 3, &["division by zero"]);
-    assert!(!ran.err.contains("accepts this"), "{}", ran.err);
+    assert!(!ran.err.contains("allow = "), "{}", ran.err);
     assert_eq!(desk.text("totals.csv"), TOTALS);
 }

@@ -30,7 +30,31 @@ fn a_mistake_gets_its_line_and_its_cause() {
         ),
         ("", "[output.Total]", 6, "needs the key `file`"),
         ("", "[output]\nfile = 'a.csv'", 7, "[output.MESSAGE]"),
-        ("", "[output.Total]\nfile = 'a.xlsx'", 7, "must end in"),
+        ("", "[output.Total]\nfile = 'a.dat'", 7, "must end in"),
+        (
+            "",
+            "[output.Total]\nfile = 'a.xlsx'\nformat = 'csv'",
+            7,
+            "does not write `.xlsx`",
+        ),
+        (
+            "",
+            "[output.Total]\nfile = 'a.csv.gz'\nformat = 'csv'",
+            7,
+            "does not write `.gz`",
+        ),
+        (
+            "",
+            "[output.Total]\nfile = 'a.csv'\nformat = 'bodies'",
+            7,
+            "another format",
+        ),
+        (
+            "",
+            "[output.Total]\nfile = '{month}.csv'",
+            7,
+            "does not fill in `{month}`",
+        ),
         (
             "",
             "[output.Total]\nfile = 'a.csv'\nplaces = -1",
@@ -98,13 +122,13 @@ fn a_cluster_file_stays_a_cluster_file() {
         "pasc.toml",
         "name = 'one'\n[[process]]\naddress = 'main'\nprogram = 'main.pasc'\n",
     );
-    desk.must("test");
+    desk.must("test --accept");
     desk.must("check");
     desk.fails("run", 2, &["is a cluster file"]);
 }
 
 #[test]
-fn a_run_with_a_program_is_no_job_but_names_what_it_lacks() {
+fn a_named_program_takes_the_parameters_of_its_job_and_writes_no_result() {
     let desk = Desk::sums("lacking");
     desk.set(&format!(
         "param = {{ fee = 1 }}\n{INPUT}null = 'NA'\n{OUTPUTS}"
@@ -113,7 +137,13 @@ fn a_run_with_a_program_is_no_job_but_names_what_it_lacks() {
     let ran = desk.must(bare);
     assert_has(
         &ran.err,
-        "pasc.toml has options that this run lacks: --param=fee=1 --null=NA",
+        "pasc.toml has options that this run lacks: --null=NA",
+    );
+    assert_has(&ran.err, "pasc.toml adds --param=fee=1");
+    assert_has(&ran.out, r#""who": "bob", "amount": "1""#);
+    assert_has(
+        &desk.must(&format!("{bare} --param fee=2")).out,
+        r#""bob", "amount": "0""#,
     );
     assert!(!desk.has("totals.csv"));
 
@@ -132,9 +162,10 @@ fn a_run_with_a_program_is_no_job_but_names_what_it_lacks() {
 fn a_new_project_is_a_job() {
     let desk = Desk::sums("new");
     desk.write("odd [1].csv", "Who;Amount\nann;1.234,50\n");
-    let sample = crate::common::command(&["new", "sales", "--sample", "odd [1].csv"])
-        .current_dir(&desk.0)
-        .output();
+    let sample =
+        crate::common::command(&["new", "sales", "--sample", "odd [1].csv", "--copy-records"])
+            .current_dir(&desk.0)
+            .output();
     assert!(sample.unwrap().status.success());
     desk.must("new plain");
     for name in ["sales", "plain"] {

@@ -7,6 +7,7 @@ mod ending;
 mod file;
 mod order;
 mod results;
+mod safety;
 mod state;
 mod tests;
 

@@ -39,19 +39,20 @@ fn other_types_go_to_stdout_and_a_file_can_have_checksums() {
 fn only_listed_options_commit() {
     let desk = Desk::sums("dry");
     for option in [
-        "--dry-run",
         "--until 9",
         "--null NA",
         "--state",
         "--seed 1",
         "--mode plain --mode hardened",
     ] {
-        let ran = desk.must(&format!("run {option}"));
+        desk.fails(&format!("run {option}"), 2, &["add `--dry-run`"]);
+        let ran = desk.must(&format!("run {option} --dry-run"));
         assert_has(&ran.out, TOTALS);
         assert_has(&ran.err, "dry run");
     }
+    desk.fails("run --checksums", 2, &["`--checksums`"]);
     for line in [
-        "run --output bodies",
+        "run --output bodies --dry-run",
         "run --explain 2",
         "profile",
         "inject --samples 5",

@@ -62,20 +62,13 @@ fn project(name: &str) -> Desk {
 }
 
 #[test]
-fn skipped_snapshots_are_counted() {
-    let desk = project("skipped");
+fn snapshots_are_checked_without_a_job_file_and_for_a_named_program() {
+    let desk = project("bare");
     for path in ["", "main.pasc"] {
-        let ran = desk.must(&format!("test {path} --junit report.xml"));
-        assert_has(
-            ran.summary(),
-            "skipped 1 trace and 1 listing, which `--all` checks",
-        );
-        assert_has(
-            &desk.text("report.xml"),
-            r#"tests="2" skipped="2" failures="0" errors="0""#,
-        );
+        let said = desk.must(&format!("test {path}")).err;
+        assert_has(&said, "1 trace passed");
+        assert_has(&said, "1 listing unchanged");
     }
-    assert!(!desk.must("test --all").err.contains("skipped"));
 }
 
 #[test]
@@ -127,5 +120,124 @@ fn a_slow_invariant_is_named_once() {
         "test --accept",
         1,
         &["at the end of the run, the invariant \"quick\""],
+    );
+}
+
+const STEPS: &str = r#"message Start { steps: int }
+message Step { left: int }
+message Done { total: int }
+state { total: int = 0 }
+on Start(m) { send self, Step { left: m.steps } }
+on Step(m) {
+    total += 1
+    if m.left > 1 { send self, Step { left: m.left - 1 } } else { send "ann", Done { total } }
+}
+"#;
+
+#[test]
+fn a_test_block_handles_the_messages_to_self_that_it_does_not_take() {
+    let desk = Desk::new("job_own_messages", "");
+    let test = |steps: &str| {
+        desk.write(
+            "main.pasc",
+            format!("{STEPS}invariant \"few\" {{ total < 9 }}\ntest \"it\" {{\n{steps}\n}}\n"),
+        );
+        desk.pasc("test")
+    };
+    for steps in [
+        "assert total == 3; expect Done { total: 3 }",
+        "assert total == 0; expect Step { left: 3 }; expect nothing",
+        "skip Step; assert total == 0",
+        "skip all; assert total == 0",
+        "expect Done { total: 3 }; send Start { steps: 1 } from \"ann\"; skip all; assert total == 3",
+        "skip until Done; expect Done { total: 3 }",
+        "send Start { steps: 2 } from \"ann\"; expect Step { left: 3 }; assert total == 2",
+    ] {
+        let ran =
+            test(&format!("send Start {{ steps: 3 }} from \"ann\"; {steps}").replace("; ", "\n"));
+        assert_eq!(ran.code, 0, "{steps}: {}", ran.err);
+    }
+    assert_has(
+        &test("send Start { steps: 9 } from \"ann\"").err,
+        "\"few\" does not hold",
+    );
+    assert_has(
+        &test("send Start { steps: 3 } from \"ann\"\nexpect Step { left: 2 }").err,
+        "expected 2, got 3",
+    );
+}
+
+#[test]
+fn a_doubt_fails_a_test_block() {
+    let desk = Desk::new("job_doubt_in_block", "");
+    let endless = "state { n: int = 0 }\non Go { attempt { for _ in 0..2000000 { reply Go {} } } else { n = 1 } }";
+    for (handlers, said) in [
+        (
+            "on Go { send self, Day { day: none } }",
+            "no handler for `Day`",
+        ),
+        (
+            "on Go { reply Day { day: some(Date { year: 2030, month: 2, day: now / 1d + 31 }) } }",
+            "does not exist",
+        ),
+        (endless, "`attempt` skipped its work"),
+    ] {
+        let program = format!(
+            "use std.date\nmessage Go {{}}\nmessage Day {{ day: option<Date> }}\n{handlers}\n"
+        );
+        desk.write(
+            "main.pasc",
+            program + "test \"it\" {\n    send Go {} from \"ann\"\n}\n",
+        );
+        desk.fails("test", 1, &[said]);
+    }
+    desk.write(
+        "main.pasc",
+        desk.text("main.pasc")
+            .replace("\"ann\"\n", "\"ann\"\n    expect error\n"),
+    );
+    desk.must("test");
+}
+
+#[test]
+fn a_trace_counts_in_any_folder_below_traces_and_no_test_is_a_failure() {
+    let desk = Desk::new("job_subfolders", STEPS);
+    desk.fails("test", 1, &["found no test"]);
+    desk.make_folder("traces/2030");
+    desk.write(
+        "traces/2030/may.jsonl",
+        r#"{"from": "ann", "type": "Start", "body": {"steps": 2}}"#,
+    );
+    desk.fails(
+        "test",
+        1,
+        &["traces/2030/may.expected.jsonl does not exist"],
+    );
+    desk.must("test --accept");
+    desk.write("main.pasc", STEPS.replace("+=", "-="));
+    for path in ["", "main.pasc"] {
+        desk.fails(
+            &format!("test {path}"),
+            1,
+            &["FAILED traces/2030/may.jsonl"],
+        );
+    }
+}
+
+#[test]
+fn check_test_and_listing_take_a_job() {
+    let desk = Desk::sums("chosen");
+    let job = format!("program = 'main.pasc'\n{INPUT}[test.all]\n");
+    desk.write("month.pasc.toml", job);
+    desk.write("broken.pasc", "message {");
+    for command in ["check", "listing --accept", "test --accept", "test"] {
+        desk.must(&format!("{command} --job month.pasc.toml"));
+    }
+    desk.write("main.pasc", SUMS.replace("- fee", "- fee - 1"));
+    desk.fails("listing --job month.pasc.toml", 1, &["changed: `on Pay`"]);
+    desk.fails(
+        "test --job month.pasc.toml",
+        1,
+        &["FAILED tests/month.all", "FAILED main.pasc.listing"],
     );
 }

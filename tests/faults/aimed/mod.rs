@@ -67,7 +67,7 @@ fn the_programs_execute_every_instruction_and_native_function() {
 #[test]
 fn every_handler_sends_its_fuel_or_is_meant_to_fail() {
     for (program, trace) in programs() {
-        let ran = pasc(&["run", &program, "--trace", &trace]);
+        let ran = pasc(&["run", &program, "--trace", &trace, "--allow=failed"]);
         let handled = format!("handled {},", ran.out.matches("\"fuel\": ").count());
         let failed = if program.ends_with("errors.pasc") {
             4

@@ -2,14 +2,12 @@
 
 use pasc_job::feed::Feed;
 use pasc_job::machine::Subject;
-use pasc_job::options::schedule::TimersBy;
 use pasc_job::plan::Plan;
 use pasc_job::read::Step;
-use pasc_job::read::intake::Opener;
+use pasc_job::read::intake;
 use pasc_job::replay::Kept;
 use pasc_traces::{Problem, Whose, jsonl};
 use pasc_vm::Options;
-use std::io::Cursor;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -17,30 +15,27 @@ use std::sync::Arc;
 const FILE_NAME: &str = "inputs";
 
 /// With a `message`, the inputs are CSV, and each row is that message.
-pub(crate) fn plan(whose: Whose, message: Option<&str>) -> Plan {
+pub(crate) fn plan(whose: Whose, message: Option<&str>, text: &str) -> Plan {
     let subject = Subject {
         name: whose.own.to_owned(),
         program: whose.program.clone(),
         options: Options::reproducible(whose.own).sealed(),
     };
     let mut plan = Plan::of_trace(vec![subject], Path::new(FILE_NAME));
-    if let Some(message) = message {
-        plan.reading.sources[0].options.message = Some(message.to_owned());
-        plan.is_service = true;
-        plan.timers = TimersBy::Auto;
-    }
+    plan.reading.sources[0].options.message = message.map(str::to_owned);
+    plan.reading
+        .pipes
+        .insert(FILE_NAME.into(), text.as_bytes().into());
     plan
 }
 
-pub(crate) fn feed<'a>(plan: &'a Plan, text: &str) -> Result<Feed<'a>, Problem> {
-    let bytes: Arc<[u8]> = text.as_bytes().into();
-    let open: Opener = Arc::new(move |_| Ok(Box::new(Cursor::new(bytes.clone()))));
-    Feed::open(&plan.reading, plan.processes(), open).map_err(Problem::Broken)
+pub(crate) fn feed(plan: &Plan) -> Result<Feed<'_>, Problem> {
+    Feed::open(&plan.reading, plan.processes(), Arc::new(intake::open)).map_err(Problem::Broken)
 }
 
 /// Each record as a line of a trace: as it is written, if it has a line of its own.
 pub(crate) fn lines(plan: &Plan, text: &str) -> Result<Vec<String>, Problem> {
-    let mut feed = feed(plan, text)?;
+    let mut feed = feed(plan)?;
     let mut kept = Kept::default();
     loop {
         match feed.step()? {

@@ -54,6 +54,9 @@ pub(crate) struct Report {
     bytes: usize,
     #[serde(skip)]
     checks_invariants: bool,
+    /// As in `pasc run`, the first error ends the run.
+    #[serde(skip)]
+    has_failed: bool,
 }
 
 #[derive(Serialize)]
@@ -84,9 +87,9 @@ impl Settings {
             Protection::Plain => ModeName::Plain,
             Protection::Trap | Protection::Repair => ModeName::Hardened,
         };
-        let plan = inputs::plan(whose, self.message.as_deref());
+        let plan = inputs::plan(whose, self.message.as_deref(), &self.trace);
         let lines = inputs::lines(&plan, &self.trace).map_err(|problem| problem.to_string())?;
-        let feed = inputs::feed(&plan, &self.trace).map_err(|problem| problem.to_string())?;
+        let feed = inputs::feed(&plan).map_err(|problem| problem.to_string())?;
         let options = &plan.subjects[0].options;
         let mut host = Process::start(mode, whose, options).map_err(|it| it.to_string())?;
         if self.mode == Protection::Repair {
@@ -113,12 +116,6 @@ impl Settings {
             Err(Halt::Other(failed)) => return Err(failed.text),
         }
         report.notes = replay.schedule.feed.remarks().lines;
-        report.notes.extend(
-            replay
-                .doubts
-                .iter()
-                .map(|doubt| format!("warning: {}", doubt.text)),
-        );
         Ok(report)
     }
 
@@ -132,8 +129,12 @@ impl Settings {
     ) -> Result<(), Halt> {
         let stopped = |failure| Halt::Stopped(String::new(), failure);
         let mut flips_after = Some(self.after.min(report.inputs));
-        while !report.is_full() {
+        while !report.is_full() && !report.has_failed {
             let has_ended = replay.advance()?.is_none();
+            if let Some(doubt) = replay.doubts.first() {
+                report.add(*input, Kind::Error, doubt.text.clone());
+                break;
+            }
             let schedule = &replay.schedule;
             if has_ended || schedule.input.is_record || schedule.is_ending() {
                 report.check_invariants(*input, host).map_err(stopped)?;
@@ -170,6 +171,7 @@ impl Report {
 
     fn add(&mut self, input: usize, kind: Kind, text: String) {
         self.bytes += text.len();
+        self.has_failed |= matches!(kind, Kind::Error);
         self.lines.push(Line { input, kind, text });
     }
 
@@ -184,6 +186,13 @@ impl Report {
         self.add_debug(input, observed.values);
         match outcome? {
             Outcome::Done(frames) => {
+                if let Some(code) = host.vm.caught_limit() {
+                    self.add(
+                        input,
+                        Kind::Error,
+                        format!("an `attempt` skipped its work, because {code}"),
+                    );
+                }
                 for frame in frames {
                     let line = jsonl::output_line(host.whose, &frame, false);
                     self.add(input, Kind::Output, line.trim_end().to_owned());

@@ -119,11 +119,11 @@ fn dispatch() -> Result<Code, Failed> {
 
 fn main() {
     pasc_traces::numbers::on_damage(exit::trap);
+    pasc_job::code_check::refuse_damaged_binary();
     let code = match dispatch() {
         Ok(code) => code,
         // A flipped bit can make up a failure with any code.
         Err(failed) => failed.report().max(Code::Found),
     };
-    // A damaged return address could start the run again.
-    std::process::exit(code as i32)
+    exit::end(code)
 }

@@ -19,7 +19,9 @@ use super::{Program, released};
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
-pub const VERSION: u32 = 9;
+pub const VERSION: u32 = 10;
+/// The latest version for a program that uses only what 0.1.4 has.
+const FORMAT_9: u32 = 9;
 /// The latest version for a program that uses only what 0.1.3 has.
 const FORMAT_8: u32 = 8;
 /// The latest version for a program that uses only what 0.1.2 has. That release must refuse all others; for example, it would mistake the
@@ -62,8 +64,11 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let is_recent = program.calls(Native::FailWith)
         || program.prebuilt().next().is_some()
         || program.migrations_record().is_some();
-    let version = if is_after_format_8(program) {
+    let marks = Marks::of(program);
+    let version = if marks.quotes_dates || marks.quotes_by_default {
         VERSION
+    } else if is_after_format_8(program) {
+        FORMAT_9
     } else if is_after_format_7(program) {
         FORMAT_8
     } else if is_recent {

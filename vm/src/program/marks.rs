@@ -3,11 +3,10 @@
 //! [`Program`] cannot get further fields, so each mark is the name of a field in a record type of its own.
 
 use super::Program;
-use super::types::{Field, Type, TypeId, TypeTable};
+use super::types::{Field, Type, TypeId};
 use std::collections::{BTreeMap, BTreeSet};
 
 const RECORD: &str = "service marks";
-const QUOTED_DECIMALS: &str = "quoted 0 Decimal";
 
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug)]
 pub struct Marks {
@@ -19,8 +18,12 @@ pub struct Marks {
     pub statuses: BTreeMap<String, u16>,
     /// The owners of reliable mailboxes, and how many letters each may have.
     pub mailboxes: BTreeMap<String, u64>,
-    /// Whether JSON has a `Decimal` as `"19.99"`, and not as a record.
+    /// Whether the program asks for a `Decimal` as `"19.99"`, even in a service that has answered with records so far.
     pub quotes_decimals: bool,
+    /// The same for a `Date`.
+    pub quotes_dates: bool,
+    /// Set in a service that has either type, unless it was compiled before 0.2.0, when both were records by default.
+    pub quotes_by_default: bool,
 }
 
 impl Marks {
@@ -37,7 +40,9 @@ impl Marks {
             match kind {
                 "internal" => _ = marks.internal.insert(name),
                 "open" => _ = marks.open.insert(name),
-                "quoted" => marks.quotes_decimals = true,
+                "quoted" if name == "Decimal" => marks.quotes_decimals = true,
+                "quoted" if name == "Date" => marks.quotes_dates = true,
+                "quoted" => marks.quotes_by_default = true,
                 "status" => _ = marks.statuses.insert(name, number as u16),
                 _ => _ = marks.mailboxes.insert(name, number),
             }
@@ -45,19 +50,8 @@ impl Marks {
         marks
     }
 
-    /// The field `quotes_decimals` of the program that has these types.
-    pub fn quotes_decimals(types: &TypeTable) -> bool {
-        let mut fields = Marks::record_in(types)
-            .into_iter()
-            .flat_map(|record| types.fields(record));
-        fields.any(|field| field.name == QUOTED_DECIMALS)
-    }
-
     pub(crate) fn record(program: &Program) -> Option<TypeId> {
-        Marks::record_in(&program.types)
-    }
-
-    fn record_in(types: &TypeTable) -> Option<TypeId> {
+        let types = &program.types;
         let is_record = |ty: &TypeId| matches!(types.get(*ty), Some(Type::Record { name, .. }) if name == RECORD);
         (0..types.len() as u32).map(TypeId).find(is_record)
     }
@@ -81,7 +75,12 @@ impl Marks {
                 .chain(statuses)
                 .chain(mailboxes)
                 .chain(self.open.iter().map(|name| format!("open 0 {name}")))
-                .chain(self.quotes_decimals.then(|| QUOTED_DECIMALS.to_owned()))
+                .chain(self.quotes_decimals.then(|| "quoted 0 Decimal".to_owned()))
+                .chain(self.quotes_dates.then(|| "quoted 0 Date".to_owned()))
+                .chain(
+                    self.quotes_by_default
+                        .then(|| "quoted 0 default".to_owned()),
+                )
                 .map(|name| Field { name, ty }),
         );
         (!fields.is_empty()).then(|| Type::Record {

@@ -1,8 +1,10 @@
 //! Peeks into what the system gives: a regular file on Unix, and a pipe or socket on Linux.
 
 use super::Source;
+use pasc_console::interrupt;
 use std::fs::File;
 use std::io::{self, Read};
+use std::path::Path;
 use std::time::SystemTime;
 
 pub struct SystemFile {
@@ -16,7 +18,19 @@ pub struct SystemFile {
 }
 
 impl SystemFile {
-    pub(crate) fn new(file: File) -> io::Result<SystemFile> {
+    /// `-` is stdin.
+    pub(crate) fn open(path: &Path) -> io::Result<SystemFile> {
+        let is_stdin = path.as_os_str() == "-";
+        pasc_traces::inputs::note(if is_stdin {
+            Path::new("/dev/stdin")
+        } else {
+            path
+        });
+        let file = if is_stdin {
+            interrupt::stdin()?
+        } else {
+            File::open(path)?
+        };
         let metadata = file.metadata()?;
         Ok(SystemFile {
             files: [file.try_clone()?, file],
@@ -31,9 +45,20 @@ impl SystemFile {
         })
     }
 
-    /// The file to wait for, if reading it can block.
-    pub(crate) fn blocking(&self) -> Option<&File> {
-        (self.size == 0).then_some(&self.files[0])
+    pub(crate) fn can_block(&self) -> bool {
+        self.size == 0
+    }
+
+    /// A pipe that does not block would answer "try again".
+    fn wait(&self) -> io::Result<()> {
+        if self.can_block() {
+            interrupt::wait_for(&self.files[0]);
+        }
+        // Ctrl-C also ends the program that feeds the pipe, and its half-written line must not count as a record.
+        if interrupt::is_requested() {
+            return Err(io::Error::other("interrupted"));
+        }
+        Ok(())
     }
 
     fn refuse_early_end(&self, count: usize) -> io::Result<usize> {
@@ -65,6 +90,7 @@ impl SystemFile {
 
 impl Read for SystemFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.wait()?;
         let count = self.files[1].read(buffer)?;
         self.refuse_early_end(count)
     }
@@ -72,6 +98,9 @@ impl Read for SystemFile {
 
 impl Source for SystemFile {
     fn peek(&mut self, buffer: &mut [u8]) -> Option<io::Result<usize>> {
+        if let Err(error) = self.wait() {
+            return Some(Err(error));
+        }
         let peeked = self.peek_once(buffer)?;
         if !matches!(peeked, Ok(1..)) {
             // The other descriptor has to confirm the end.

@@ -11,7 +11,6 @@ pub use file::SystemFile;
 use crate::shared::Shared;
 use pasc_traces::bounded::{reserve, too_large};
 use std::collections::VecDeque;
-use std::fs::File;
 use std::io::{self, Cursor, ErrorKind, Read};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -33,18 +32,13 @@ pub trait Source: Read + Send {
     }
 }
 
-impl Source for io::Stdin {}
 impl<T: AsRef<[u8]> + Send> Source for Cursor<T> {}
 
 pub type Opener = Arc<dyn Fn(&Path) -> io::Result<Box<dyn Source>> + Send + Sync>;
 
 /// Opens a file, or stdin for `-`.
 pub fn open(path: &Path) -> io::Result<Box<dyn Source>> {
-    if path.as_os_str() == "-" {
-        return Ok(Box::new(io::stdin()));
-    }
-    pasc_traces::inputs::note(path);
-    Ok(Box::new(SystemFile::new(File::open(path)?)?))
+    Ok(Box::new(SystemFile::open(path)?))
 }
 
 /// Runs work where the second parser runs, which can be another core.
@@ -128,13 +122,20 @@ impl Intake {
         let mut peeked = None;
         (self.for_second)(&mut || peeked = self.source.peek(&mut second.buffer));
         let counts = match peeked {
-            // A failure here leaves the first parser without bytes that the second one has, so they will differ.
-            Some(Ok(peeked @ 1..)) => [
-                self.source
-                    .read(&mut first.buffer[..peeked.min(PIECE_BYTES)])
-                    .unwrap_or(0),
-                peeked,
-            ],
+            Some(Ok(peeked @ 1..)) => {
+                // A read may give less than the peek did.
+                let (mut count, wanted) = (0, peeked.min(PIECE_BYTES));
+                while count < wanted {
+                    match self.source.read(&mut first.buffer[count..wanted]) {
+                        // The first parser now lacks bytes that the second one has, so they will differ.
+                        Ok(0) => break,
+                        Ok(more) => count += more,
+                        Err(error) if error.kind() == ErrorKind::Interrupted => {}
+                        error => return self.end_both(&error),
+                    }
+                }
+                [count, peeked]
+            }
             Some(Err(error)) if error.kind() == ErrorKind::Interrupted => return,
             Some(end) => {
                 let copy = if first.end.is_none() { first } else { second };
@@ -275,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fault_in_any_system_call_leaves_one_copy_right() {
+    fn a_fault_in_any_system_call_never_gives_both_the_same_wrong_bytes() {
         let faults: [Fault; 5] = [
             |_, _| Ok(0),
             |_, count| Ok(count / 2),
@@ -296,9 +297,14 @@ mod tests {
                     }))
                 }));
                 let taps = [(); 2].map(|()| open(Path::new("trace")).expect("it opens"));
-                let right = taps
-                    .map(|tap| io::read_to_string(tap).is_ok_and(|text| text.as_bytes() == TEXT));
-                assert!(right.contains(&true), "fault {number} in call {calls_left}");
+                let copies = taps.map(|tap| io::read_to_string(tap).ok());
+                let right = copies
+                    .each_ref()
+                    .map(|it| it.as_ref().is_some_and(|it| it.as_bytes() == TEXT));
+                assert!(
+                    copies[0] != copies[1] || right[0] || copies[0].is_none(),
+                    "fault {number} in call {calls_left}"
+                );
                 assert!(calls_left > 0 || right == [true; 2]);
             }
         }

@@ -28,6 +28,21 @@ impl Parser<'_> {
         }
     }
 
+    /// A renamed key reads as its default, and looks just like a key that no record has needed.
+    pub(super) fn doubt_absent_fields(&mut self) {
+        for (whose, rules) in self.processes.iter().zip(&self.rules) {
+            let fields = rules.take_never_present(&whose.program.types);
+            if !fields.is_empty() && self.records > 0 && self.files.options.is_foreign() {
+                let fields = pasc_traces::brief(&fields.join("`, `"));
+                let text = format!(
+                    "{}: no record had `{fields}`; check the spelling, or name the column with `--column FIELD=COLUMN`",
+                    self.name
+                );
+                self.doubts.push_back(Doubt::new(Cause::AbsentKey, text));
+            }
+        }
+    }
+
     pub(super) fn end_file(&mut self) {
         if self.source.is_none() || self.present.has_ended {
             return;
@@ -50,6 +65,8 @@ impl Parser<'_> {
             let starts_with_sum = self.rules[0].starts_with_sum();
             self.doubts
                 .extend(records.doubts_at_end(ends_inside_line, starts_with_sum));
+            self.doubts
+                .extend(records.escaped_formula(&|column| self.rules[0].is_unused(column)));
             if let Some(cell) = records.decimal_comma() {
                 let doubts = self.rules.iter().map(|it| it.unclear_points(name, cell));
                 self.doubts.extend(doubts.flatten());

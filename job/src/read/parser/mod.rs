@@ -77,7 +77,7 @@ impl Files {
 /// What a reader has detected, skipped or filled in.
 #[derive(Default)]
 pub struct Remarks {
-    /// Notes and warnings for people, including the doubts that nobody has taken.
+    /// Notes for people.
     pub lines: Vec<String>,
     /// The records whose type has no message.
     pub unhandled: u64,
@@ -206,6 +206,7 @@ impl<'p> Parser<'p> {
     fn open_next(&mut self) -> Result<bool, Unusable> {
         self.end_file();
         let Some(path) = self.files.paths.pop_front() else {
+            self.doubt_absent_fields();
             return Ok(false);
         };
         let name = shown(&path, "stdin");
@@ -313,23 +314,6 @@ impl<'p> Parser<'p> {
         if let Some(Source::Foreign(records)) = &self.source {
             lines.extend(records.notes());
         }
-        for (whose, rules) in self
-            .processes
-            .iter()
-            .zip(&self.rules)
-            .filter(|_| self.records > 0)
-        {
-            let fields = rules.never_present(&whose.program.types);
-            if !fields.is_empty() {
-                let fields = pasc_traces::brief(&fields.join("`, `"));
-                lines.push(format!("warning: no record had `{fields}`; check the spelling, or name the column with `--column FIELD=COLUMN`"));
-            }
-        }
-        lines.extend(
-            self.doubts
-                .iter()
-                .map(|doubt| format!("warning: {}", doubt.text)),
-        );
         lines.extend(self.messages.note());
         Remarks {
             lines,

@@ -241,6 +241,10 @@ impl Cells {
         }
     }
 
+    pub(super) fn drop_first_byte(&mut self, cell: usize) {
+        self.cells[cell].start += 1;
+    }
+
     pub(super) fn explain(&self, flaw: Flaw) -> String {
         let advice = self.advice_on_quotes();
         match flaw {

@@ -36,6 +36,8 @@ pub(super) struct Footer {
     pub(super) lines: u64,
     /// The lines after the first that are as wide as a row.
     wide_lines: u64,
+    /// Those of them that name no figure, such as an average.
+    unexplained_lines: u64,
     /// The first line that holds what a row does, or with which the wide lines outnumber the rows.
     lost_line: Option<u64>,
 }
@@ -50,6 +52,7 @@ impl Footer {
             columns: Vec::new(),
             lines: 0,
             wide_lines: 0,
+            unexplained_lines: 0,
             lost_line: None,
         })
     }
@@ -87,7 +90,9 @@ impl Footer {
         if self.lines == 1 || cells.clone().count() < width {
             return;
         }
-        self.wide_lines += u64::from(2 * cells.filter(|cell| !cell.is_empty()).count() > width);
+        let is_wide = 2 * cells.filter(|cell| !cell.is_empty()).count() > width;
+        self.wide_lines += u64::from(is_wide);
+        self.unexplained_lines += u64::from(is_wide && !has_word(line, &FIGURES));
         let outnumbers_rows = self.wide_lines > self.rows.max(MAX_REMARKS);
         if self.lost_line.is_none()
             && (header == Some(line) || outnumbers_rows || self.is_row(line))
@@ -118,29 +123,29 @@ impl Footer {
         is_distinct && columns.all(|(kinds, kind)| kinds.contains(kind))
     }
 
-    pub(super) fn doubt(&self, file: &str, ends_inside_line: bool) -> Option<Doubt> {
+    pub(super) fn doubt(
+        &self,
+        file: &str,
+        last_line: u64,
+        ends_inside_line: bool,
+    ) -> Option<Doubt> {
         if self.lines == 0 && self.rows > 0 && ends_inside_line {
             let text = format!(
                 "{file} seems to be cut off: it ends without its `--footer`, and its last line has no end; export it again"
             );
             return Some(Doubt::new(Cause::CutOff, text));
         }
-        let line = self.lost_line?;
-        let text = format!(
-            "{file}:{line}: the table goes on here, after `--footer` has ended it; give `--footer` a longer text, or give each table its own file"
-        );
+        let text = match (self.lost_line, self.unexplained_lines) {
+            (Some(line), _) => format!(
+                "{file}:{line}: the table goes on here, after `--footer` has ended it; give `--footer` a longer text, or give each table its own file"
+            ),
+            (None, 0) => return None,
+            (None, lines) => format!(
+                "{file}: `--footer` ended the table after line {last_line}, and skipped {} that could be data; if so, give it a longer text",
+                counted(lines, "further line")
+            ),
+        };
         Some(Doubt::new(Cause::SkippedTable, text))
-    }
-
-    /// For lines that are too unlike the rows to raise a doubt.
-    pub(super) fn warning(&self, file: &str, last_line: u64) -> Option<String> {
-        if self.wide_lines == 0 || self.lost_line.is_some() {
-            return None;
-        }
-        let lines = counted(self.wide_lines, "further line");
-        Some(format!(
-            "warning: {file}: `--footer` ended the table after line {last_line}, and skipped {lines} that could be data; if so, give it a longer text"
-        ))
     }
 }
 

@@ -209,6 +209,13 @@ impl Records {
         }
     }
 
+    pub(crate) fn escaped_formula(&self, is_unused: &dyn Fn(&str) -> bool) -> Option<Doubt> {
+        match &self.format {
+            Format::Table(table) => table.escaped_formula(is_unused),
+            Format::Events(_) | Format::Lines(_) => None,
+        }
+    }
+
     pub(crate) fn ends_with_totals(&self) -> bool {
         matches!(&self.format, Format::Table(table) if table.totals.is_last_row_suspect())
     }

@@ -10,6 +10,8 @@ use super::quotes::{Quotes, Separator};
 use super::totals::Totals;
 use super::width::Width;
 use super::{Checks, Options, Scanned, counted};
+use crate::formulas;
+use memchr::memchr;
 use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums::{self, is_closing};
 use pasc_traces::doubt::{Cause, Doubt};
@@ -20,7 +22,7 @@ use pasc_traces::spelling::numbers::has_decimal_comma;
 use pasc_traces::text::Encoding;
 use pasc_traces::unusable::{Problem, Unusable};
 use std::borrow::Cow;
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::io::BufRead;
 
 /// The start of the name of a column that has none.
@@ -62,6 +64,9 @@ pub(super) struct Table {
     is_header_assumed: bool,
     /// An early cell with a decimal comma, in a table with commas between its columns.
     pub(super) decimal_comma: Option<String>,
+    unescapes: bool,
+    /// The first line of each column that has one.
+    escaped_formulas: BTreeMap<usize, u64>,
 }
 
 impl Table {
@@ -128,6 +133,8 @@ impl Table {
             joined_rows: 0,
             is_header_assumed,
             decimal_comma: None,
+            unescapes: options.table.unescapes,
+            escaped_formulas: BTreeMap::new(),
         };
         if !options.table.has_no_header && table.next_row(input)? {
             let names = table
@@ -182,6 +189,9 @@ impl Table {
             return Err(self.wrong_width(expected));
         }
         self.check_quotes();
+        if memchr(b'\'', self.cells.row().as_bytes()).is_some() {
+            self.check_formulas();
+        }
         if self.line <= self.layout.skipped_lines + EARLY_LINES {
             self.look_for_decimal_comma();
         }
@@ -237,7 +247,7 @@ impl Table {
         let footer = self
             .footer
             .as_ref()
-            .and_then(|footer| footer.doubt(&self.name, ends_inside_line));
+            .and_then(|footer| footer.doubt(&self.name, self.line, ends_inside_line));
         self.totals
             .doubt_at_end(&self.name, starts_with_sum)
             .into_iter()
@@ -245,6 +255,35 @@ impl Table {
             .chain(self.quotes.doubts())
             .chain(self.width.doubt(&self.name))
             .collect()
+    }
+
+    /// Removes each `'` that pasc would have put in front of a formula, or remembers it for a doubt.
+    #[inline(never)]
+    fn check_formulas(&mut self) {
+        let cells = self.cells.iter().enumerate();
+        let escaped = cells.filter(|(_, cell)| formulas::is_escaped(cell));
+        for index in Vec::from_iter(escaped.map(|(index, _)| index)) {
+            if self.unescapes || self.checks == Checks::Seen {
+                self.cells.drop_first_byte(index);
+            } else {
+                self.escaped_formulas.entry(index).or_insert(self.line);
+            }
+        }
+    }
+
+    pub(super) fn escaped_formula(&self, is_unused: &dyn Fn(&str) -> bool) -> Option<Doubt> {
+        let (column, line) = self.escaped_formulas.iter().find_map(|(index, line)| {
+            Some((
+                self.names.get(*index).filter(|name| !is_unused(name))?,
+                line,
+            ))
+        })?;
+        let text = format!(
+            "{}:{line}: a cell of {} has a `'` in front of a formula's sign, as pasc and spreadsheets write such text; `--unescape` removes it",
+            self.name,
+            cited(column)
+        );
+        Some(Doubt::new(Cause::EscapedFormula, text))
     }
 
     #[cold]
@@ -449,13 +488,9 @@ impl Table {
         for (verb, count, noun, rest) in counts.into_iter().filter(|(_, count, ..)| *count > 0) {
             parts.push(format!("{verb} {}{rest}", counted(count, noun)));
         }
-        let mut notes = Vec::from_iter(
-            (!parts.is_empty()).then(|| format!("note: {}: {}", self.name, parts.join("; "))),
-        );
-        if let Some(footer) = &self.footer {
-            notes.extend(footer.warning(&self.name, self.line));
-        }
-        notes
+        let note =
+            (!parts.is_empty()).then(|| format!("note: {}: {}", self.name, parts.join("; ")));
+        Vec::from_iter(note)
     }
 }
 

@@ -16,7 +16,7 @@ use std::collections::BTreeMap;
 
 /// The key in the first line, and its value.
 pub(super) const HEADER: &str = "pasc_dump";
-pub(super) const FORMAT: u64 = 2;
+pub(super) const FORMAT: u64 = 3;
 /// The key in the last line.
 pub(super) const END: &str = "end";
 /// A further key there, if the data cannot do without pasc's own lines. It is left if a filter removes those.

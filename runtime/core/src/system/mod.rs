@@ -1,11 +1,10 @@
 //! What the core needs from the machine that it runs on. Times are in microseconds.
 
-mod files;
 mod jobs;
 
-pub use files::{Access, File, FileSystem, Metadata};
 pub use jobs::{Bell, Next, Pending, Task, Work};
 pub(crate) use jobs::{LOST_JOB, Promise, lock_patiently};
+pub use pasc_host::files::{Access, File, FileSystem, Metadata};
 
 use crate::service::saved::Advance;
 use pasc_host::machine::Machine;

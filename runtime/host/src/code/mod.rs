@@ -3,6 +3,8 @@
 //! It remembers the CRC of each page when it first finds that page in memory. Reading the other pages would load them. A page that appears
 //! later as a private copy must still match its file. The probes of tracers and debuggers come and go, so they are left out of the CRC.
 
+#[cfg(target_os = "linux")]
+mod binary;
 mod checker;
 mod probes;
 
@@ -17,6 +19,14 @@ const LOADED: u64 = 0b11 << 62;
 const SHARED: u64 = 1 << 61;
 
 const C_LIBRARY: [&str; 2] = ["/libc.so", "/ld-linux"];
+
+/// Describes how the file of this program is damaged, if it is. Only Linux has this check.
+pub fn damage_before_start() -> io::Result<Option<String>> {
+    #[cfg(target_os = "linux")]
+    return binary::find_damage();
+    #[cfg(not(target_os = "linux"))]
+    Ok(None)
+}
 
 /// The read-only pages of the files that had code at the start.
 struct Pages {

@@ -212,7 +212,13 @@ mod tests {
     fn values_for_people_read_back() {
         let check = |(types, ty): &(TypeTable, TypeId), value: Value| {
             let mut text = String::new();
-            write_as(Style::PEOPLE, types, *ty, &value, &mut text);
+            write_as(
+                Style::People(Default::default()),
+                types,
+                *ty,
+                &value,
+                &mut text,
+            );
             assert_eq!(read(types, *ty, &parse(&text).unwrap(), "v"), Ok(value));
             text
         };

@@ -22,7 +22,6 @@ use crate::near::did_you_mean;
 use crate::numbers;
 use crate::plan::Rules;
 use crate::record::{Record, Whose};
-use crate::spelling::times::Durations;
 use crate::text::Encoding;
 use crate::unusable::brief;
 use pasc_vm::Program;
@@ -408,7 +407,7 @@ impl<'p> Codec<'p> {
             .iter()
             .any(|open| self.whose.program.types.fingerprint(*open) == frame.fingerprint);
         let style = if is_open {
-            Style::Readable(Durations::Auto)
+            Style::Snapshot
         } else {
             Style::Plain
         };

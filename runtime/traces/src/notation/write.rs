@@ -9,7 +9,6 @@ use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
 use pasc_vm::program::abi::MAX_ADDRESS_BYTES;
 pub use pasc_vm::program::decimal::is_decimal;
-use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Type, TypeId, TypeTable};
 use pasc_vm::{Float, Value};
 use serde_json::Value as Json;
@@ -23,53 +22,71 @@ pub fn write(types: &TypeTable, ty: TypeId, value: &Value, out: &mut String) {
 /// JavaScript and jq hold numbers as doubles, so they round larger integers.
 const MAX_EXACT_INTEGER: u64 = (1 << 53) - 1;
 
-/// How to write the values that other tools would change.
+/// How to write the values that other tools would change. A `Decimal` is `"19.99"` and a `Date` is `"2030-01-31"`, unless the style
+/// says otherwise. An invalid one stays a record, so two values of one type never look the same.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Style {
     Plain,
-    /// All integers and durations are in quotes.
-    QuotedIntegers,
+    Http(Dialect),
     /// Only what JavaScript or jq would change has another form. Large integers and `-0.0` are in quotes. A map with a numeric key is an
     /// array of pairs, because JavaScript sorts such keys.
     Portable,
-    /// For other programs: a `Decimal` is a number, and a duration has this form.
-    Readable(Durations),
-    /// Like `Readable`, but a `Date` is `"2030-01-31"`, and [`Durations::Auto`] writes a length of time as `"1h30m"`. An invalid
-    /// `Date` or `Decimal` stays a record, so two values of one type never look the same.
+    /// For results: a `Decimal` is a number, and a duration has this form.
     People(Durations),
-    /// Like [`Style::PEOPLE`], but a `Decimal` is in quotes, so that no parser rounds it.
+    /// Each duration is a time or a length, as its size suggests.
     Snapshot,
 }
 
-impl Style {
-    /// The style for people, where no option chooses the form of durations.
-    pub(crate) const PEOPLE: Style = Style::People(Durations::Auto);
+/// What the callers of a service expect.
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub struct Dialect {
+    /// Also durations.
+    pub quotes_integers: bool,
+    pub decimals_are_records: bool,
+    pub dates_are_records: bool,
+}
 
-    pub fn quoting(quotes_integers: bool) -> Style {
-        match quotes_integers {
-            true => Style::QuotedIntegers,
-            false => Style::Plain,
+impl Style {
+    fn dialect(self) -> Dialect {
+        match self {
+            Style::Http(dialect) => dialect,
+            _ => Dialect::default(),
         }
     }
 
-    fn is_for_people(self) -> bool {
-        matches!(self, Style::People(_) | Style::Snapshot)
-    }
-
-    fn durations(self) -> Option<Durations> {
+    fn durations(self) -> Durations {
         match self {
-            Style::Readable(durations) | Style::People(durations) => Some(durations),
-            Style::Snapshot => Some(Durations::Auto),
-            Style::Plain | Style::QuotedIntegers | Style::Portable => None,
+            Style::People(durations) => durations,
+            Style::Snapshot => Durations::Auto,
+            Style::Plain | Style::Http(_) | Style::Portable => Durations::Micros,
         }
     }
 
     fn quotes(self, int: i64) -> bool {
-        match self {
-            Style::Plain | Style::Readable(_) | Style::People(_) | Style::Snapshot => false,
-            Style::QuotedIntegers => true,
-            Style::Portable => int.unsigned_abs() > MAX_EXACT_INTEGER,
-        }
+        self.dialect().quotes_integers
+            || self == Style::Portable && int.unsigned_abs() > MAX_EXACT_INTEGER
+    }
+}
+
+/// A field, or a part of a tuple, variant or map: the address of the type that has it, and its number there.
+type Field = (usize, usize);
+
+/// What [`Durations::Auto`] has chosen for each field, by its first value.
+#[derive(Default)]
+pub struct Forms(Vec<(Field, Durations)>);
+
+impl Forms {
+    fn choose(&mut self, field: Field, micros: i64) -> Durations {
+        let known = self
+            .0
+            .iter()
+            .find(|(known, _)| *known == field)
+            .map(|(_, form)| *form);
+        known.unwrap_or_else(|| {
+            let form = Durations::suggested_by(micros);
+            self.0.push((field, form));
+            form
+        })
     }
 }
 
@@ -81,6 +98,8 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
         style,
         types,
         places: Places::default(),
+        forms: &mut Forms::default(),
+        field: Field::default(),
         is_message: false,
         input: Cursor(&bytes),
         out,
@@ -88,8 +107,8 @@ pub fn write_as(style: Style, types: &TypeTable, ty: TypeId, value: &Value, out:
     };
     // A simple value says itself what it is, and callers may rely on that.
     match value {
-        Value::Duration(_) if style.is_for_people() => writer.value_of(&Type::Duration),
-        Value::Int(_) | Value::Duration(_) => writer.value_of(&Type::Int),
+        Value::Duration(_) => writer.value_of(&Type::Duration),
+        Value::Int(_) => writer.value_of(&Type::Int),
         Value::Float(_) => writer.value_of(&Type::Float),
         Value::Bool(_) => writer.value_of(&Type::Bool),
         Value::Text(_) | Value::Address(_) => writer.value_of(&Type::Text),
@@ -106,7 +125,15 @@ pub fn write_body(
     body: &[u8],
     out: &mut String,
 ) -> Option<()> {
-    let written = write_first(style, Places::default(), types, ty, Cursor(body), out)?;
+    let written = write_first(
+        style,
+        Places::default(),
+        &mut Forms::default(),
+        types,
+        ty,
+        Cursor(body),
+        out,
+    )?;
     (written.bytes == body.len()).then_some(())
 }
 
@@ -122,6 +149,7 @@ pub struct Written {
 pub fn write_first(
     style: Style,
     places: Places,
+    forms: &mut Forms,
     types: &TypeTable,
     ty: TypeId,
     input: Cursor,
@@ -131,6 +159,8 @@ pub fn write_first(
         style,
         types,
         places,
+        forms,
+        field: Field::default(),
         is_message: true,
         input,
         out,
@@ -147,6 +177,8 @@ struct Writer<'a> {
     style: Style,
     types: &'a TypeTable,
     places: Places<'a>,
+    forms: &'a mut Forms,
+    field: Field,
     /// In a message, keys must ascend and addresses cannot be empty.
     is_message: bool,
     input: Cursor<'a>,
@@ -160,18 +192,10 @@ impl<'a> Writer<'a> {
     }
 
     fn value_of(&mut self, ty: &'a Type) -> Option<()> {
-        if let Some(durations) = self.style.durations()
-            && self.readable(ty, durations).is_some()
-        {
+        if self.readable(ty).is_some() {
             return Some(());
         }
-        if self.style != Style::Portable
-            && is_decimal(self.types, ty)
-            && Marks::quotes_decimals(self.types)
-            && self.quoted_decimal().is_some()
-        {
-            return Some(());
-        }
+        let owner = std::ptr::from_ref(ty).addr();
         match ty {
             Type::Int | Type::Duration => {
                 let int = self.input.int()?;
@@ -199,10 +223,12 @@ impl<'a> Writer<'a> {
             }
             Type::List { element } => {
                 let count = self.input.count()?;
-                self.array(std::iter::repeat_n(*element, count))?;
+                self.array(std::iter::repeat_n((*element, self.field), count))?;
             }
             Type::Set { element } | Type::OrderedSet { element } => self.set(*element)?,
-            Type::Map { key, value } | Type::OrderedMap { key, value } => self.map(*key, *value)?,
+            Type::Map { key, value } | Type::OrderedMap { key, value } => {
+                self.map(owner, *key, *value)?
+            }
             Type::Record { name, fields } => {
                 if is_date(self.types, ty) {
                     let mut ahead = self.input;
@@ -216,12 +242,13 @@ impl<'a> Writer<'a> {
                     quote(&field.name, self.out);
                     *self.out += ": ";
                     self.places = places.of_field(name, &field.name);
+                    self.field = (owner, index);
                     self.value(field.ty)?;
                 }
                 self.places = places;
                 self.out.push('}');
             }
-            Type::Tuple { elements } => self.array(elements.iter().copied())?,
+            Type::Tuple { elements } => self.parts(elements)?,
             Type::Option { value } => match self.input.bool()? {
                 false => *self.out += "null",
                 true if is_named(self.types, *value) => {
@@ -233,49 +260,41 @@ impl<'a> Writer<'a> {
                 let variant = variants.get(self.input.tag()?)?;
                 match &variant.fields[..] {
                     [] => quote(&variant.name, self.out),
-                    fields => self.named(&variant.name, |it| it.array(fields.iter().copied()))?,
+                    fields => self.named(&variant.name, |it| it.parts(fields))?,
                 }
             }
         }
         Some(())
     }
 
-    /// Writes a duration, a valid `Decimal`, or for people a valid `Date`. Returns `None`, and does nothing, for any other value.
-    fn readable(&mut self, ty: &Type, durations: Durations) -> Option<()> {
-        let mut input = self.input;
+    /// Writes a duration, a `Decimal` or a `Date` as one word. Returns `None`, and does nothing, if it has no such form.
+    fn readable(&mut self, ty: &Type) -> Option<()> {
+        let (mut input, dialect) = (self.input, self.style.dialect());
         match ty {
-            Type::Duration if durations != Durations::Micros => {
+            Type::Duration if self.style.durations() != Durations::Micros => {
                 let micros = input.int()?;
-                self.out.push('"');
-                if matches!(self.style, Style::PEOPLE | Style::Snapshot) {
-                    times::write_for_people(micros, self.out);
+                let form = match self.style {
+                    Style::People(Durations::Auto) => self.forms.choose(self.field, micros),
+                    style => style.durations(),
+                };
+                self.word(true, |out| times::write(micros, form, out));
+            }
+            Type::Record { .. } if is_decimal(self.types, ty) && !dialect.decimals_are_records => {
+                let [whole, fraction] = [input.int()?, input.int()?];
+                if matches!(self.style, Style::People(_)) {
+                    write_decimal(whole, fraction, self.places.count, self.out)?;
                 } else {
-                    times::write(micros, durations, self.out);
+                    let mut digits = String::new();
+                    write_decimal(whole, fraction, 0, &mut digits)?;
+                    quote(&digits, self.out);
                 }
-                self.out.push('"');
             }
-            Type::Record { .. } if is_decimal(self.types, ty) => {
-                if self.style == Style::Snapshot {
-                    return self.quoted_decimal();
-                }
-                write_decimal(input.int()?, input.int()?, self.places.count, self.out)?;
-            }
-            Type::Record { .. } if self.style.is_for_people() && is_date(self.types, ty) => {
+            Type::Record { .. } if is_date(self.types, ty) && !dialect.dates_are_records => {
                 let date = dates::valid([input.int()?, input.int()?, input.int()?])?;
                 self.word(true, |out| dates::write(date, out));
             }
             _ => return None,
         }
-        self.input = input;
-        Some(())
-    }
-
-    /// Writes a valid `Decimal` as `"19.99"`. Returns `None`, and does nothing, for an invalid one.
-    fn quoted_decimal(&mut self) -> Option<()> {
-        let mut input = self.input;
-        let mut digits = String::new();
-        write_decimal(input.int()?, input.int()?, 0, &mut digits)?;
-        quote(&digits, self.out);
         self.input = input;
         Some(())
     }
@@ -305,10 +324,16 @@ impl<'a> Writer<'a> {
         Some(())
     }
 
-    fn array(&mut self, of: impl Iterator<Item = TypeId>) -> Option<()> {
+    fn parts(&mut self, types: &[TypeId]) -> Option<()> {
+        let fields = (0..).map(|index| (types.as_ptr().addr(), index));
+        self.array(types.iter().copied().zip(fields))
+    }
+
+    fn array(&mut self, of: impl Iterator<Item = (TypeId, Field)>) -> Option<()> {
         self.out.push('[');
-        for (index, ty) in of.enumerate() {
+        for (index, (ty, field)) in of.enumerate() {
             separate(index, self.out);
+            self.field = field;
             self.value(ty)?;
         }
         self.out.push(']');
@@ -334,7 +359,7 @@ impl<'a> Writer<'a> {
         Some(())
     }
 
-    fn map(&mut self, key: TypeId, value: TypeId) -> Option<()> {
+    fn map(&mut self, owner: usize, key: TypeId, value: TypeId) -> Option<()> {
         let (count, mut last) = (self.input.count()?, None);
         let would_move = self.style == Style::Portable
             && count > 1
@@ -347,9 +372,10 @@ impl<'a> Writer<'a> {
             if is_object {
                 self.key(key)?;
                 *self.out += ": ";
+                self.field = (owner, 1);
                 self.value(value)?;
             } else {
-                self.array([key, value].into_iter())?;
+                self.array([(key, (owner, 0)), (value, (owner, 1))].into_iter())?;
             }
         }
         self.out.push(if is_object { '}' } else { ']' });

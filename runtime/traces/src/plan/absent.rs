@@ -54,10 +54,19 @@ impl Rules {
         doubts
     }
 
+    /// Whether the present file has a column that fills no field.
+    pub fn is_unused(&self, column: &str) -> bool {
+        let mut tables = self
+            .used()
+            .map(|(_, table, _)| table)
+            .filter(|table| table.has_rows.get());
+        tables.all(|table| table.binding.borrow().unused.contains(column))
+    }
+
     /// The fields that no record of any file had, and that raised no doubt, each as `Payment.amount`.
-    pub fn never_present(&self, types: &TypeTable) -> Vec<String> {
+    pub fn take_never_present(&self, types: &TypeTable) -> Vec<String> {
         self.used()
-            .filter(|(.., column)| column.is_lacking() && !column.is_accounted_for.get())
+            .filter(|(.., column)| column.is_lacking() && !column.is_accounted_for.replace(true))
             .map(|(record, _, column)| format!("{}.{}", types.name(record), column.name))
             .collect()
     }

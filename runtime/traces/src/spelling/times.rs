@@ -364,32 +364,40 @@ impl<'t> Scanner<'t> {
 /// How to write a `duration`, which can be a point in time or a length of time.
 #[derive(Clone, Copy, PartialEq, Eq, Debug, Default)]
 pub enum Durations {
-    /// A time if it is longer than a year, and otherwise seconds.
+    /// A time if it is longer than a year, and otherwise a length.
     #[default]
     Auto,
+    /// `2030-01-31T08:00:00Z`
     Time,
+    /// `1h30m`
+    Length,
+    /// `5400s`
     Seconds,
     Micros,
 }
 
-/// Appends a duration as `2030-01-31T08:00:00Z`, as `1.5s` or as a number.
-pub fn write(micros: i64, form: Durations, out: &mut String) {
-    let is_time = match form {
-        Durations::Auto => micros.unsigned_abs() > YEAR,
-        Durations::Time => true,
-        Durations::Seconds => false,
-        Durations::Micros => return push_int(micros, out),
-    };
-    if !is_time || write_time(micros, out).is_none() {
-        write_seconds(micros, out);
+impl Durations {
+    pub(crate) fn suggested_by(micros: i64) -> Durations {
+        if micros.unsigned_abs() > YEAR {
+            Durations::Time
+        } else {
+            Durations::Length
+        }
     }
 }
 
-/// Like [`write()`] with [`Durations::Auto`], but a length of time is written as `1h30m`.
-pub fn write_for_people(micros: i64, out: &mut String) {
-    if micros.unsigned_abs() <= YEAR || write_time(micros, out).is_none() {
-        write_length(micros, out);
+pub fn write(micros: i64, form: Durations, out: &mut String) {
+    match form {
+        Durations::Auto => write(micros, Durations::suggested_by(micros), out),
+        Durations::Time if write_time(micros, out).is_some() => {}
+        Durations::Time | Durations::Length => write_length(micros, out),
+        Durations::Seconds => write_seconds(micros, out),
+        Durations::Micros => push_int(micros, out),
     }
+}
+
+pub fn write_for_people(micros: i64, out: &mut String) {
+    write(micros, Durations::Auto, out);
 }
 
 /// Returns `None`, and appends nothing, outside the years 1 to 9999.
@@ -519,7 +527,7 @@ mod tests {
             ),
             ("20300131", format("%Y%m%d"), "2030-01-31T00:00:00Z"),
             ("2030-02", format("%Y-%m"), "2030-02-01T00:00:00Z"),
-            ("08:30", format("%M:%S"), "510s"),
+            ("08:30", format("%M:%S"), "8m30s"),
         ] {
             assert!(read(text, None).is_err(), "{text}");
             assert_eq!(read(text, Some(setting)).as_deref(), Ok(meant), "{text}");

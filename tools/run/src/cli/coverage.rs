@@ -3,8 +3,8 @@
 use crate::coverage::Coverage;
 use clap::Args;
 use pasc_console::exit::Failed;
-use pasc_console::output::whole_file;
 use pasc_console::report::say;
+use pasc_console::target::whole_file;
 use std::path::PathBuf;
 
 #[derive(Args, Clone, Default, PartialEq)]

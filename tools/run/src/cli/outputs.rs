@@ -1,12 +1,20 @@
 //! Refuses a command that would overwrite one of its own inputs or a file of another kind, before it does any work.
 
 use crate::folder::canonical;
-use clap::ArgMatches;
+use clap::{ArgMatches, Args};
 use pasc_console::exit::Failed;
-use pasc_console::file_kind::FileKind;
-use pasc_console::output::protect_inputs;
+use pasc_console::file_kind::{FileKind, check_name, holds_trace};
+use pasc_console::target::protect_inputs;
 use pasc_traces::inputs;
 use std::path::{Path, PathBuf};
+
+// For a command that writes a trace. `protect` acts on it.
+#[derive(Args, Clone, Default)]
+pub struct ReplaceArgs {
+    /// Replace the trace to write, if it exists
+    #[arg(long)]
+    replace: bool,
+}
 
 enum Role {
     Input,
@@ -15,9 +23,13 @@ enum Role {
     GuardedOutput,
 }
 
+fn replaces(matches: &ArgMatches) -> bool {
+    matches!(matches.try_get_one("replace"), Ok(Some(&true)))
+}
+
 /// What a command does with the path in an argument.
 fn role(command: &str, argument: &str, matches: &ArgMatches) -> Role {
-    let replaces = matches!(matches.try_get_one("replace"), Ok(Some(&true)));
+    let replaces = replaces(matches);
     Role::Output(match (command, argument) {
         ("backup", "file") if replaces => FileKind::Backup,
         ("dump", "output") if replaces => FileKind::Dump,
@@ -70,6 +82,19 @@ pub fn protect(mut matches: &ArgMatches) -> Result<(), Failed> {
     }
     outputs.into_iter().try_for_each(|(path, kind)| {
         protect_inputs(path)?;
+        if kind == Some(FileKind::Trace) {
+            protect_trace(path, replaces(matches))?;
+        }
         kind.map_or(Ok(()), |kind| kind.protect(path))
     })
+}
+
+/// A trace may be a recording that nobody can make again.
+fn protect_trace(path: &Path, replaces: bool) -> Result<(), Failed> {
+    check_name(path).map_err(|problem| Failed::in_file(path, problem))?;
+    if holds_trace(path) && !replaces {
+        let problem = "this trace exists already; choose another output, or add `--replace`";
+        return Err(Failed::in_file(path, problem));
+    }
+    Ok(())
 }

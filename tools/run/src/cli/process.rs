@@ -24,10 +24,10 @@ fn param_text(program: &Program, name: &str, value: &Value) -> String {
     }
 }
 
-/// The `pasc run` command that starts a process with these options.
+/// The `pasc run` command that replays the recording of a process with these options.
 pub fn run_command(file: &str, program: &Program, options: &Options) -> String {
     let mut command = format!(
-        "pasc run {} --self {} --seed {}",
+        "pasc run {} --timers trace --self {} --seed {}",
         quoted(file),
         quoted(&options.own_address),
         options.random_seed

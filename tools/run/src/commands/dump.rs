@@ -2,7 +2,7 @@
 
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::Target;
+use pasc_console::target::Target;
 use pasc_host::guard::Damaged;
 use pasc_job::state::{self, format};
 use pasc_traces::dump_line;

@@ -2,12 +2,55 @@
 
 use crate::folder::canonical;
 use crate::project::may_be_trace;
+use clap::Args;
 use pasc_console::exit::Failed;
+use pasc_job::file::{JobFile, NAME, is_job_name};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// The most programs.
 const MAX_PROGRAMS: usize = 100_000;
+
+#[derive(Args)]
+pub struct PathArgs {
+    /// Programs, job files and the other files that the command knows, or directories to search [default: .]
+    #[arg(value_name = "PATH")]
+    files: Vec<PathBuf>,
+    /// Job file, whose program is meant too
+    #[arg(long, value_name = "FILE", value_parser = job_file)]
+    job: Option<PathBuf>,
+}
+
+/// As for `pasc run`, a folder stands for its job.
+fn job_file(text: &str) -> Result<PathBuf, &'static str> {
+    let path = Path::new(text);
+    let path = if path.is_dir() {
+        path.join(NAME)
+    } else {
+        path.to_owned()
+    };
+    is_job_name(&path)
+        .then_some(path)
+        .ok_or("a job file is named pasc.toml or NAME.pasc.toml")
+}
+
+impl PathArgs {
+    /// At least one.
+    pub fn all(&self) -> Vec<PathBuf> {
+        let named = Vec::from_iter(self.files.iter().chain(&self.job).cloned());
+        if named.is_empty() {
+            vec![".".into()]
+        } else {
+            named
+        }
+    }
+}
+
+/// `None` for any other file than that of a job.
+pub(crate) fn program_of_job(path: &Path) -> Result<Option<PathBuf>, Failed> {
+    let job = is_job_name(path).then(|| JobFile::read(path)).transpose()?;
+    Ok(job.flatten().map(|job| job.program))
+}
 
 /// What was found, in the order of the names.
 #[derive(Default)]
@@ -50,10 +93,12 @@ impl Found {
         // Traces are often shared between projects.
         for link in found.links.extract_if(.., |link| link.ends_with("traces")) {
             let mut shared = Found::default();
-            shared.collect(&link, &mut folders)?;
+            folders.push(link);
+            while let Some(folder) = folders.pop() {
+                shared.collect(&folder, &mut folders)?;
+            }
             found.recordings.extend(shared.recordings);
         }
-        found.links.extend(folders);
         if path == Path::new(".") {
             // Files here are shown without `./`.
             for file in found
@@ -101,7 +146,7 @@ impl Found {
                 self.programs.push(path);
             } else if name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap") {
                 self.listings.push(path);
-            } else if pasc_job::file::is_job_name(&path) {
+            } else if is_job_name(&path) {
                 self.jobs.push(path);
             } else if may_be_trace(&path) {
                 self.recordings.push(path);

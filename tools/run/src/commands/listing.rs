@@ -1,24 +1,23 @@
 //! `pasc listing`: whether the bytecode of programs is still what it was, in `NAME.pasc.listing` beside
 //! each of them.
 
-use crate::commands::folders::Found;
+use crate::commands::folders::{Found, PathArgs, program_of_job};
 use crate::folder::programs_among;
 use crate::snapshots::difference::Style;
 use crate::snapshots::listing::{self, Library};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::replace_file;
 use pasc_console::report::{coloured, count, say};
 use pasc_console::review::{Change, Review};
+use pasc_console::target::replace_file;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// Report programs whose compiled code no longer matches their saved listing
 #[derive(Args)]
 pub struct ListingArgs {
-    /// Program, listing, or directory to search for programs
-    #[arg(default_value = ".", value_name = "PATH")]
-    folder: PathBuf,
+    #[command(flatten)]
+    paths: PathArgs,
     /// Save new listings of the compiled code, instead of reporting what has changed
     #[arg(long)]
     accept: bool,
@@ -52,7 +51,8 @@ pub fn listing(args: &ListingArgs) -> Result<Code, Failed> {
     let review = Review::new(args.accept, args.full);
     let mut tally = Tally::default();
     let mut code = Code::Done;
-    for listing in find(&args.folder)? {
+    let found: Result<Vec<_>, _> = args.paths.all().iter().map(|path| find(path)).collect();
+    for listing in found?.into_iter().flatten() {
         if let Err(failed) = listing.review_as(args.library, &review, &mut tally) {
             code = code.max(failed.report());
         }
@@ -82,7 +82,9 @@ pub(crate) fn find(path: &Path) -> Result<Vec<Listing>, Failed> {
         }]);
     }
     if !path.is_dir() {
-        return Ok(vec![Listing::of(path)]);
+        return Ok(vec![Listing::of(
+            program_of_job(path)?.as_deref().unwrap_or(path),
+        )]);
     }
     let found = Found::below(path)?;
     let programs = programs_of(&found);
@@ -209,7 +211,7 @@ fn compare(
     replace_file(kept, file.as_bytes())?;
     if program.handlers.is_empty() {
         say(format!(
-            "warning: {shown} has no handler, so its listing has no code. Its functions appear in the listings of the programs that use them"
+            "note: {shown} has no handler, so its listing has no code. Its functions appear in the listings of the programs that use them"
         ));
     }
     tally.written += 1;

@@ -5,7 +5,7 @@ pub mod disasm;
 pub mod dump;
 pub mod explain;
 pub mod fmt;
-mod folders;
+pub mod folders;
 pub mod listing;
 pub mod new;
 pub mod test;

@@ -72,8 +72,6 @@ impl Scope {
 pub struct Violation {
     pub invariant: String,
     pub(super) inputs: Vec<Input>,
-    /// The same, with the messages to `self` written out.
-    steps: Vec<Input>,
 }
 
 #[derive(Clone)]
@@ -204,7 +202,6 @@ impl<'p> Explorer<'p> {
                 sequence.steps.iter().rev().take(reach),
             );
             let input = match earlier.map(|it| &*it.0).filter(|it| **it != Input::Start) {
-                _ if !self.trial.pending.is_empty() && self.inputs.chance(50) => Input::Own,
                 Some(earlier) if self.inputs.chance(repeats) => earlier.clone(),
                 _ if self.pauses && self.inputs.chance(8) => {
                     Input::Advance(self.inputs.pause(&self.trial))
@@ -299,23 +296,11 @@ impl<'p> Explorer<'p> {
 
     fn found(&mut self, invariant: HandlerId, inputs: Vec<Input>) {
         let inputs = shrink(&mut self.trial, &self.initial, invariant, inputs);
-        self.trial.restore(&self.initial);
-        let steps = Vec::from_iter(inputs.iter().map(|input| {
-            let own = self
-                .trial
-                .pending
-                .front()
-                .filter(|_| *input == Input::Own)
-                .cloned();
-            self.trial.apply(input);
-            own.map_or(input.clone(), Input::Send)
-        }));
         self.violation = Some(Violation {
             invariant: self.trial.subject.program.handlers[invariant.0 as usize]
                 .name
                 .clone(),
             inputs,
-            steps,
         });
     }
 }
@@ -341,8 +326,7 @@ impl Violation {
         let own = names_self.then(|| format!("self = {}", literal::text(&options.own_address)));
         let settings = Vec::from_iter(settings.chain(own)).join(", ");
         let with = if settings.is_empty() { "" } else { " with " };
-        let steps = self.steps.iter().map(|input| match input {
-            Input::Own => String::new(),
+        let steps = self.inputs.iter().map(|input| match input {
             Input::Start => "    start\n".to_owned(),
             Input::Send(it) => format!(
                 "    send {} from {}\n",

@@ -21,8 +21,8 @@ use std::collections::{BTreeMap, VecDeque};
 const MAX_INSTRUCTIONS: u64 = 1_000_000;
 /// The most timers that one `advance` fires.
 const MAX_FIRINGS: usize = 50;
-/// Further messages to `self` stay undelivered.
-const MAX_PENDING: usize = 200;
+/// The most messages to `self` that follow from one input.
+const MAX_OWN_MESSAGES: usize = 10_000;
 
 #[derive(Clone, PartialEq, Debug)]
 pub(super) struct Message {
@@ -35,8 +35,6 @@ pub(super) struct Message {
 pub(super) enum Input {
     Start,
     Send(Message),
-    /// The oldest message that the process has sent to itself.
-    Own,
     /// In microseconds.
     Advance(u64),
 }
@@ -75,7 +73,6 @@ pub(super) struct Effect {
 pub(super) struct Saved {
     pub(super) words: Vec<u64>,
     timers: Timers,
-    pending: VecDeque<Message>,
     time: u64,
 }
 
@@ -83,8 +80,6 @@ pub(super) struct Trial<'p> {
     pub(super) subject: &'p Subject,
     process: Process<Plain>,
     pub(super) timers: Timers,
-    /// The messages to `self` that are on their way.
-    pub(super) pending: VecDeque<Message>,
     pub(super) time: u64,
     ordinal: u64,
     /// What all inputs have cost so far, roughly in instructions.
@@ -99,7 +94,6 @@ impl<'p> Trial<'p> {
             subject,
             process,
             timers: Timers::default(),
-            pending: VecDeque::new(),
             time: 0,
             ordinal: 0,
             work: 0,
@@ -110,14 +104,12 @@ impl<'p> Trial<'p> {
         Saved {
             words: self.process.copies()[0].to_vec(),
             timers: self.timers.clone(),
-            pending: self.pending.clone(),
             time: self.time,
         }
     }
 
     pub(super) fn restore(&mut self, saved: &Saved) {
         trial::load(&mut self.process, &saved.words);
-        self.pending.clone_from(&saved.pending);
         (self.timers, self.time) = (saved.timers.clone(), saved.time);
     }
 
@@ -125,7 +117,6 @@ impl<'p> Trial<'p> {
         let words = self.process.copies()[0];
         self.work += words.len() as u64 / 4;
         self.time != saved.time
-            || self.pending != saved.pending
             || words[ROOT as usize..] != saved.words[ROOT as usize..]
             || trial::generator(words) != trial::generator(&saved.words)
     }
@@ -151,21 +142,16 @@ impl<'p> Trial<'p> {
                     effect.path = mix(message.ty.0.into());
                     trial.frame(message, 1)?
                 }
-                Input::Own => {
-                    let message = trial.pending.pop_front().ok_or(Stop::Unusable)?;
-                    trial.frame(&message, 1)?
-                }
                 Input::Advance(micros) => return trial.advance(*micros, effect),
             };
-            trial.handle(&frame, effect)?;
-            trial.check_invariants()
+            trial.handle(frame, true, effect)
         })
     }
 
     /// Handles a frame as `pasc run` would.
     pub(super) fn deliver(&mut self, frame: &[u8]) -> Effect {
         self.limit(false);
-        self.observe(|trial, effect| trial.handle(frame, effect))
+        self.observe(|trial, effect| trial.handle(frame.to_vec(), false, effect))
     }
 
     /// Finds out which path a message would take, and changes nothing.
@@ -247,13 +233,32 @@ impl<'p> Trial<'p> {
                 self.time = end;
                 return Ok(());
             };
-            self.handle(&order, effect)?;
-            self.check_invariants()?;
+            self.handle(order, true, effect)?;
         }
         Err(Stop::Unusable)
     }
 
-    fn handle(&mut self, frame: &[u8], effect: &mut Effect) -> Result<(), Stop> {
+    /// Also handles the messages to `self` that follow.
+    fn handle(&mut self, frame: Vec<u8>, checks: bool, effect: &mut Effect) -> Result<(), Stop> {
+        let mut queue = VecDeque::from([frame]);
+        for _ in 0..=MAX_OWN_MESSAGES {
+            let Some(frame) = queue.pop_front() else {
+                return Ok(());
+            };
+            self.handle_one(&frame, &mut queue, effect)?;
+            if checks {
+                self.check_invariants()?;
+            }
+        }
+        Err(Stop::Unusable)
+    }
+
+    fn handle_one(
+        &mut self,
+        frame: &[u8],
+        queue: &mut VecDeque<Vec<u8>>,
+        effect: &mut Effect,
+    ) -> Result<(), Stop> {
         self.ordinal += 1;
         let program = &self.subject.program;
         let result = match self
@@ -264,15 +269,8 @@ impl<'p> Trial<'p> {
                 effect.path = handler.0.into();
                 for output in outputs {
                     let own = self.subject.whose().own;
-                    if self.pending.len() < MAX_PENDING
-                        && Frame::parse(output).is_ok_and(|it| it.destination == own)
-                    {
-                        self.pending
-                            .extend(message::decode(program, output).map(|(ty, value)| Message {
-                                ty,
-                                value,
-                                from: own.to_owned(),
-                            }));
+                    if Frame::parse(output).is_ok_and(|it| it.destination == own) {
+                        queue.push_back(output.to_vec());
                     }
                     match Timers::is_order(output) {
                         true => _ = self.timers.take(output),

@@ -12,7 +12,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_job::read::Form;
 use pasc_traces::{MAX_TIME, Record, jsonl};
 use pasc_vm::Value;
-use pasc_vm::timer::{Order, Setting, start_input};
+use pasc_vm::timer::start_input;
 use std::collections::{BTreeMap, VecDeque};
 use std::path::Path;
 
@@ -99,9 +99,6 @@ impl<'p> Walk<'p> {
     }
 
     fn plan(&mut self) -> Option<Input> {
-        if !self.explorer.trial.pending.is_empty() && self.explorer.inputs.chance(60) {
-            return Some(Input::Own);
-        }
         let message = self.best_message()?;
         let Explorer {
             inputs,
@@ -119,9 +116,9 @@ impl<'p> Walk<'p> {
         Some(Input::Send(message))
     }
 
-    fn deliver(&mut self, input: &Input, frame: Vec<u8>) -> Record {
+    fn deliver(&mut self, input: &Input, frame: &[u8]) {
         let trial = &mut self.explorer.trial;
-        let effect = trial.deliver(&frame);
+        let effect = trial.deliver(frame);
         let (chosen, size) = (self.chosen.take(), self.memory.state_size());
         let changes = chosen.is_none_or(|it| it.1);
         if changes || self.explorer.inputs.chance(15) {
@@ -136,8 +133,6 @@ impl<'p> Walk<'p> {
                 false => 4,
             };
         }
-        self.ordinal += 1;
-        Record::new(self.ordinal - 1, trial.time, frame)
     }
 }
 
@@ -154,22 +149,16 @@ impl Iterator for Walk<'_> {
     type Item = Record;
 
     fn next(&mut self) -> Option<Record> {
-        let trial = &mut self.explorer.trial;
-        if let (end, firings @ 1..) = std::mem::take(&mut self.pause) {
-            if let Some(order) = trial.next_timer(end) {
-                self.pause = (end, firings - 1);
-                // A trace names the timer, and leaves its deadline to the run.
-                let mut record = self.deliver(&Input::Advance(0), order);
-                let (order, key) = Order::parse(&record.frame).ok()?;
-                record.frame = Order {
-                    now: Setting::NONE,
-                    before: Setting::NONE,
-                    ..order
-                }
-                .to_bytes(key);
-                return Some(Record::new(record.ordinal, record.time, record.frame));
-            }
-            trial.time = end;
+        // A run fires the timers itself, so they get no lines.
+        let (end, firings) = std::mem::take(&mut self.pause);
+        for _ in 0..firings {
+            let Some(order) = self.explorer.trial.next_timer(end) else {
+                self.explorer.trial.time = end;
+                break;
+            };
+            let chosen = self.chosen.take();
+            self.deliver(&Input::Advance(0), &order);
+            self.chosen = chosen;
         }
         let input = self.planned.pop_front().or_else(|| self.plan())?;
         let frame = match &input {
@@ -179,20 +168,17 @@ impl Iterator for Walk<'_> {
                 *number += 1;
                 self.explorer.trial.frame(message, *number).ok()?
             }
-            Input::Own => {
-                self.explorer
-                    .trial
-                    .pending
-                    .pop_front()
-                    .into_iter()
-                    .for_each(|it| self.planned.push_front(Input::Send(it)));
-                return self.next();
-            }
             Input::Advance(micros) => {
                 self.pause = (self.explorer.trial.time + micros, u32::MAX);
                 return self.next();
             }
         };
-        Some(self.deliver(&input, frame))
+        self.deliver(&input, &frame);
+        self.ordinal += 1;
+        Some(Record::new(
+            self.ordinal - 1,
+            self.explorer.trial.time,
+            frame,
+        ))
     }
 }

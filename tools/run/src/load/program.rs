@@ -97,7 +97,9 @@ pub fn load(path: &Path) -> Result<Loaded, Unloaded> {
         };
     }
     let text = read_source(path, file)?.text;
-    Ok(Loaded::Source(sources::program(name, path, text)))
+    sources::program(name, path, text)
+        .map(Loaded::Source)
+        .map_err(unreadable)
 }
 
 /// Reads source text. `path` is for messages.

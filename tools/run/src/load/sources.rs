@@ -11,25 +11,39 @@ use pasc_traces::bounded::read_text;
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+/// Some file systems round times to two seconds.
+const JUST_SAVED: Duration = Duration::from_secs(3);
 
 /// A program with the files that it uses. The compiler reports those that cannot be read. `name` is that of `path`
 /// before it was opened.
-pub fn program(name: String, path: &Path, text: String) -> SourceFile {
+pub fn program(name: String, path: &Path, text: String) -> io::Result<SourceFile> {
     let modules = modules(path, &text).unwrap_or_default();
     let again = path.display().to_string();
-    source([name, again], path, text).with_modules(modules)
+    Ok(source([name, again], path, text)?.with_modules(modules))
 }
 
 /// A file as it was read. All but pipes are read a second time, and the compiler compares the results.
-fn source([name, again]: [String; 2], path: &Path, text: String) -> SourceFile {
+fn source([name, again]: [String; 2], path: &Path, text: String) -> io::Result<SourceFile> {
     let source = SourceFile::new(name, text);
     if path.metadata().is_ok_and(|found| !found.is_file()) {
-        return source;
+        return Ok(source);
     }
     on_second_core(|| {
-        let text = read(path).unwrap_or_default();
-        source.read_again(&SourceFile::new(again, text))
+        let text = read(path)?;
+        if text != source.text && was_just_saved(path) {
+            return Err(io::Error::other(
+                "it changed while it was read; run the command again",
+            ));
+        }
+        Ok(source.read_again(&SourceFile::new(again, text)))
     })
+}
+
+fn was_just_saved(path: &Path) -> bool {
+    let modified = path.metadata().and_then(|found| found.modified());
+    modified.is_ok_and(|time| time.elapsed().is_ok_and(|age| age < JUST_SAVED))
 }
 
 fn read(path: &Path) -> io::Result<String> {
@@ -55,10 +69,10 @@ fn modules(path: &Path, text: &str) -> io::Result<Vec<SourceFile>> {
         let Some(path) = usable(&folder.join(&key), project) else {
             continue;
         };
-        match read(&path) {
-            Ok(text) => {
-                wanted.extend(pasc_lang::used_files(&key, &text));
-                modules.push(source([key.clone(), key], &path, text));
+        match read(&path).and_then(|text| source([key.clone(), key.clone()], &path, text)) {
+            Ok(module) => {
+                wanted.extend(pasc_lang::used_files(&key, &module.text));
+                modules.push(module);
             }
             Err(error) => say(format!("note: {}", Failed::read(&key, &error).text)),
         }

@@ -5,7 +5,7 @@ use super::snapshot::Snapshot;
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use pasc_job::world::{World, check_invariant, invariants};
-use pasc_traces::doubt::Cause;
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_vm::extension::observer;
 use pasc_vm::program::HandlerId;
 use std::collections::BTreeMap;
@@ -26,12 +26,12 @@ pub(crate) enum When {
 pub(super) struct Invariants {
     when: When,
     has_flips: bool,
-    /// What the checks may use before they count as slow. Slow checks of a loose file leave out inputs.
+    /// What the checks may use before they count as slow.
     budget: u64,
     /// The instructions of each invariant, by its process and its number.
     costs: BTreeMap<(usize, u32), u64>,
     has_named_slow: bool,
-    /// The invariants that have had their warning, each after its process.
+    /// The invariants whose doubt was allowed, each after its process.
     reported: Vec<(usize, HandlerId)>,
 }
 
@@ -47,8 +47,7 @@ impl Invariants {
         }
     }
 
-    /// With a loose file, a violation is only a warning, because earlier releases did not check. Such a check must not change the
-    /// result, as it would by finding a bit that `--flip` has flipped.
+    /// A loose file has no state, so a check must not change the result, as it would by finding a bit that `--flip` has flipped.
     fn applies_to(&self, snapshot: &Snapshot) -> bool {
         snapshot.is_exact() || !self.has_flips
     }
@@ -64,8 +63,7 @@ impl Invariants {
         let subject = &schedule.plan.subjects[process];
         self.budget += INSTRUCTIONS_PER_INPUT + machines[process].vm.instructions_used();
         let is_slow = self.costs.values().sum::<u64>() > self.budget;
-        if self.when == When::Never || !self.applies_to(snapshot) || is_slow && !snapshot.is_exact()
-        {
+        if self.when == When::Never || !self.applies_to(snapshot) {
             return Ok(());
         }
         if is_slow && !std::mem::replace(&mut self.has_named_slow, true) {
@@ -92,14 +90,14 @@ impl Invariants {
                 schedule.input_text(),
                 doubt.text
             );
-            if fails(world, snapshot, doubt.cause) {
+            if fails(world, doubt.cause) {
                 let command = snapshot.command("--explain", &cause.selector);
                 return Err(
                     world.violated(format!("{text}\n   = {command} shows what this input did"))
                 );
             }
             self.reported.push((process, invariant));
-            world.tell(format!("warning: {text}"))?;
+            world.doubt(&Doubt::new(doubt.cause, text))?;
         }
         Ok(())
     }
@@ -121,14 +119,13 @@ impl Invariants {
         )
     }
 
-    /// Covers the inputs that were left out, and a process that has had none.
+    /// Also covers a process that has had no input.
     pub(super) fn check_end(&self, world: &mut World, snapshot: &Snapshot) -> Result<(), Failed> {
         if !self.applies_to(snapshot) {
             return Ok(());
         }
-        let is_warning = !snapshot.is_exact() && !world.schedule().plan.policy.is_strict;
-        for doubt in world.final_invariants(if is_warning { &self.reported } else { &[] })? {
-            if fails(world, snapshot, doubt.cause) {
+        for doubt in world.final_invariants()? {
+            if fails(world, doubt.cause) {
                 return Err(world.violated(doubt.text));
             }
             world.doubt(&doubt)?;
@@ -157,8 +154,6 @@ impl Invariants {
     }
 }
 
-fn fails(world: &World, snapshot: &Snapshot, cause: Cause) -> bool {
-    cause == Cause::BrokenInvariant
-        && snapshot.is_exact()
-        && !world.schedule().plan.policy.allows(cause)
+fn fails(world: &World, cause: Cause) -> bool {
+    cause == Cause::BrokenInvariant && !world.schedule().plan.policy.allows_everywhere(cause)
 }

@@ -10,10 +10,11 @@ use crate::snapshots::expected::{
 };
 use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
-use pasc_console::output::{Target, protect_inputs};
 use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
+use pasc_console::target::{Target, protect_inputs};
 use pasc_host::sides::on_second_core;
+use pasc_job::options::words;
 use pasc_job::schedule::Schedule;
 use pasc_job::world::World;
 use pasc_traces::{Problem, Whose, inputs, invisible};
@@ -147,7 +148,7 @@ impl<'a> Snapshot<'a> {
         header
             .check_format()
             .map_err(|problem| Failed::file(&self.name, problem))?;
-        if header.options != self.settings.options {
+        if effective(&header.options) != effective(&self.settings.options) {
             let remark = if header.is_exact() {
                 ""
             } else {
@@ -327,7 +328,7 @@ impl<'a> Snapshot<'a> {
         };
         if let Some(options) = &self.other_options {
             say(format!(
-                "warning: {name} was recorded with other options: {options}"
+                "note: {name} was recorded with other options: {options}"
             ));
         }
         let lines = difference
@@ -412,6 +413,14 @@ impl<'a> Snapshot<'a> {
             None => format!("`{option} {}`", quoted(value)),
         }
     }
+}
+
+/// Leaves out the names of the default. Only the order of options with the same name matters.
+fn effective(options: &[String]) -> Vec<&String> {
+    let is_default = |option: &&String| ["--as-service", "--strict"].contains(&option.as_str());
+    let mut options = Vec::from_iter(options.iter().filter(|option| !is_default(option)));
+    options.sort_by_key(|option| words::name_of(option));
+    options
 }
 
 fn damaged(problem: Problem, advises_accept: bool) -> Failed {

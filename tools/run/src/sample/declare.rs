@@ -261,11 +261,7 @@ impl<'s> Declarations<'s> {
             "//! Reads files like {}. Delete the fields that you do not need, here and in pasc.toml: a run skips them.\n\n",
             cited(file)
         );
-        for (ty, module) in [
-            ("Date", "date"),
-            ("Decimal", "decimal"),
-            ("Decimal", "decimal_text"),
-        ] {
+        for (ty, module) in [("Date", "date"), ("Decimal", "decimal")] {
             if self.leaves.iter().any(|leaf| leaf.verdict.ty == ty) {
                 source += &format!("use std.{module}\n");
             }

@@ -119,7 +119,7 @@ impl Request<'_> {
         let given = args.options()?;
         let declarations = Declarations::of(&contents.messages, &given.fields);
         let mut options = JobArgs::default();
-        options.recorded.schedule.skip_malformed = self.skips_malformed;
+        options.recorded.doubts.skip_malformed = self.skips_malformed;
         options.recorded.files = args.clone();
         declarations.add_options(&mut options.recorded.files);
         declarations.add_time(&mut options.recorded.files);

@@ -120,6 +120,12 @@ impl<'a> Runner<'a, '_> {
     }
 
     pub(super) fn expect_error(&mut self, code: Option<ErrorCode>, part: &str) -> Stepped {
+        let is_meant = |caught: ErrorCode| {
+            code.is_none_or(|it| it == caught) && caught.to_string().contains(part)
+        };
+        if self.caught.take().is_some_and(is_meant) && self.error.is_none() {
+            return Ok(());
+        }
         let got = match self.error.take() {
             Some(error)
                 if code.is_none_or(|it| it == error.code)

@@ -5,6 +5,7 @@
 
 mod errors;
 mod expect;
+mod own_messages;
 mod probes;
 mod runner;
 mod steps;

@@ -7,10 +7,11 @@ use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
 use pasc_job::machine::Outcome;
 use pasc_job::machine::{MAX_CONSEQUENCES, Process, not_started};
+use pasc_job::output::{INVALID_DATE, has_invalid_date_in};
 use pasc_lang::FROM_MIGRATION;
-use pasc_lang::testing::{Expected, Operand, ProbeId, Script};
+use pasc_lang::testing::{Expected, Operand, ProbeId, Script, Step as ScriptStep};
 use pasc_traces::{Record, Whose};
-use pasc_vm::error::RuntimeError;
+use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::frame::{self, Frame, Header};
 use pasc_vm::process::loader::state_before;
 use pasc_vm::process::{Failure, Options};
@@ -41,7 +42,15 @@ pub(super) struct Runner<'a, 'p> {
     timers: Timers,
     compared: Option<&'a mut Budgeted<'p>>,
     /// Frames that no step has expected yet.
-    waiting: VecDeque<Vec<u8>>,
+    pub(super) waiting: VecDeque<Vec<u8>>,
+    /// Whether a message to `self` may be among them.
+    pub(super) holds_own: bool,
+    /// The messages to `self` that were handled since the last input.
+    pub(super) own_messages: u64,
+    /// The steps that may still run, for each block that has begun.
+    pub(super) later: Vec<&'a [ScriptStep]>,
+    /// The limit that an `attempt` has caught, for `expect error`.
+    pub(super) caught: Option<ErrorCode>,
     /// The last ordinal.
     pub(super) ordinal: u64,
     /// Microseconds since the test began.
@@ -92,6 +101,10 @@ impl<'a, 'p> Runner<'a, 'p> {
             timers,
             compared,
             waiting: VecDeque::new(),
+            holds_own: false,
+            own_messages: 0,
+            later: Vec::new(),
+            caught: None,
             ordinal: 0,
             time: 0,
             numbers: BTreeMap::new(),
@@ -107,11 +120,13 @@ impl<'a, 'p> Runner<'a, 'p> {
         let line = |offset| program.debug.line_and_column(offset).0;
         runner
             .steps(&script.steps)
-            .map_err(|(span, why)| fail(line(span.start))(why))
+            .map_err(|(span, why)| fail(line(span.start))(why))?;
+        runner.handle_own(0).map_err(fail(script.line))
     }
 
     /// Checks the next output, and returns it.
     pub(super) fn expect(&mut self, expected: &'a Expected) -> Stepped<Vec<u8>> {
+        self.make_way(std::slice::from_ref(expected))?;
         let wanted = self.wanted(expected)?;
         let got = self.waiting.pop_front();
         let compared = expect::compare(self.program, &wanted, got.as_deref());
@@ -119,7 +134,8 @@ impl<'a, 'p> Runner<'a, 'p> {
         Ok(got.unwrap_or_default())
     }
 
-    pub(super) fn expect_nothing(&self) -> Stepped {
+    pub(super) fn expect_nothing(&mut self) -> Stepped {
+        self.make_way(&[])?;
         let Some(frame) = self.waiting.front() else {
             return Ok(());
         };
@@ -142,8 +158,14 @@ impl<'a, 'p> Runner<'a, 'p> {
     /// Discards the waiting outputs before the first one that matches.
     pub(super) fn skip_until(&mut self, expected: &'a Expected) -> Stepped {
         let wanted = self.wanted(expected)?;
-        let matches =
-            |output: &Vec<u8>| expect::compare(self.program, &wanted, Some(output)).is_ok();
+        let program = self.program;
+        let matches = |output: &Vec<u8>| expect::compare(program, &wanted, Some(output)).is_ok();
+        while !self.waiting.iter().any(matches)
+            && let Some(own) =
+                (0..self.waiting.len()).find(|index| self.own_message(*index).is_some())
+        {
+            self.handle_early(own)?;
+        }
         let Some(first) = self.waiting.iter().position(matches) else {
             let shown = expect::shown(self.program, &wanted);
             let others = self.still_waiting("got", &wanted);
@@ -173,6 +195,7 @@ impl<'a, 'p> Runner<'a, 'p> {
 
     /// The next outputs are these, each once, in any order.
     pub(super) fn expect_unordered(&mut self, expected: &'a [Expected]) -> Stepped {
+        self.make_way(expected)?;
         let wanted = expected.iter().map(|expected| self.wanted(expected));
         let wanted: Vec<expect::Wanted> = wanted.collect::<Result<_, _>>()?;
         let count = wanted.len().min(self.waiting.len());
@@ -269,8 +292,15 @@ impl<'a, 'p> Runner<'a, 'p> {
         Ok(())
     }
 
-    /// Hands an input over, keeps the outputs and looks at the invariants.
     pub(super) fn handle(&mut self, bytes: &[u8]) -> Stepped {
+        let earlier = self.waiting.len();
+        self.own_messages = 0;
+        self.handle_one(bytes)?;
+        self.handle_own(earlier)
+    }
+
+    /// Hands an input over, keeps the outputs and looks at the invariants.
+    pub(super) fn handle_one(&mut self, bytes: &[u8]) -> Stepped {
         self.ordinal += 1;
         let record = Record::new(self.ordinal, self.time, bytes.to_vec());
         self.compare(Step::Input(record.input()))?;
@@ -279,8 +309,11 @@ impl<'a, 'p> Runner<'a, 'p> {
             .handle(&record, &mut self.timers)
             .map_err(broken)?
         {
-            Outcome::Done(sent) => self.waiting.extend(sent),
-            Outcome::Unhandled => {}
+            Outcome::Done(sent) => {
+                self.refuse_doubts(&sent)?;
+                self.waiting.extend(sent);
+            }
+            Outcome::Unhandled => self.refuse_if_lost(bytes)?,
             Outcome::Refused(refusal) => {
                 let text = format!("the input was refused: {} {refusal}", refusal.code());
                 return Err((Code::Found, text));
@@ -289,6 +322,50 @@ impl<'a, 'p> Runner<'a, 'p> {
             Outcome::Failed(error) => return Err(broken(Failure::Error(error))),
         }
         self.check_invariants()
+    }
+
+    /// What would fail a run fails a test.
+    fn refuse_doubts(&mut self, sent: &[Vec<u8>]) -> Stepped {
+        match self.process.vm.caught_limit() {
+            Some(code) if self.may_fail => self.caught = Some(code),
+            Some(code) => {
+                let text = format!(
+                    "an `attempt` skipped its work, because {code}; if the test means that, add `expect error` after this step"
+                );
+                return Err((Code::Found, text));
+            }
+            None => {}
+        }
+        let mut frames = sent.iter().flat_map(|bytes| Frame::parse(bytes));
+        if frames
+            .any(|frame| frame.destination != self.own && has_invalid_date_in(self.program, &frame))
+        {
+            return Err((Code::Found, INVALID_DATE.to_owned()));
+        }
+        Ok(())
+    }
+
+    /// A false guard is a filter, but a message without any handler is lost.
+    fn refuse_if_lost(&self, bytes: &[u8]) -> Stepped {
+        let message = Frame::parse(bytes)
+            .ok()
+            .and_then(|frame| self.program.find_fingerprint(frame.fingerprint));
+        let has_none = |message: &_| {
+            self.program
+                .handlers
+                .iter()
+                .all(|it| it.kind != HandlerKind::Message(*message))
+        };
+        match message
+            .filter(has_none)
+            .map(|message| self.program.message_name(message))
+        {
+            Some(name) => Err((
+                Code::Found,
+                format!("the program has no handler for `{name}`; add `on {name}`"),
+            )),
+            None => Ok(()),
+        }
     }
 
     fn check_invariants(&mut self) -> Stepped {

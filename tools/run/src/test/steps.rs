@@ -30,12 +30,30 @@ impl<'a> Runner<'a, '_> {
             };
             self.may_fail = rest.expects_error();
             let mut span = step.span;
+            // Only a loop runs its steps again. Of any other block, the steps inside say what is left.
+            let is_block = matches!(step.action, Action::If(..) | Action::Call(..));
+            self.later.push(&steps[index + usize::from(is_block)..]);
             self.step(&step.action, rest, &mut span)
                 .map_err(|why| (span, why))?;
+            self.later.pop();
+            if self.holds_own && self.could_take(&step.action) {
+                self.later.push(rest.steps);
+                self.handle_own(0).map_err(|why| (span, why))?;
+                self.later.pop();
+            }
         }
         self.may_fail = last_may_fail;
         self.deferred = deferred;
         Ok(())
+    }
+
+    /// Whether messages to `self` may have been left waiting for this step.
+    fn could_take(&self, action: &Action) -> bool {
+        use Action::{Expect, ExpectUnordered, For, If, Skip, SkipUntil};
+        matches!(
+            action,
+            Expect(..) | ExpectUnordered(_) | Skip(_) | SkipUntil(_) | If(..) | For(..)
+        )
     }
 
     /// The steps of a loop or branch, whose variables end with them.
@@ -226,6 +244,10 @@ impl<'a> Runner<'a, '_> {
                     literal(&self.program.types, *ty, value)
                 );
             }
+        }
+        if self.holds_own && (0..self.waiting.len()).any(|index| self.own_message(index).is_some())
+        {
+            text += "\n   = a message to `self` has not run, because a later `expect` or `skip` can take it";
         }
         let state = self.process.state_lines().map_err(broken)?;
         Err((

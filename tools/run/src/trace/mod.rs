@@ -11,5 +11,5 @@ pub(crate) mod writer;
 pub use compare::compare;
 pub use convert::convert;
 pub use generate::Generator;
+pub use shrink::Reduction;
 pub use verify::verify;
-pub use {convert::convert_files, shrink::Reduction, verify::verify_files};

@@ -17,7 +17,6 @@ use pasc_job::machine::Process;
 use pasc_job::plan::Plan;
 use pasc_job::replay::{Halt, Kept, Replay};
 use pasc_job::world::start_machines;
-use pasc_traces::doubt::Cause;
 use pasc_traces::{Record, jsonl, shown};
 use pasc_vm::Value;
 use pasc_vm::frame::Frame;
@@ -45,9 +44,7 @@ impl Reduction<'_> {
         let whose = self.plan.subjects[0].whose();
         let mut reader = Records::open(&self.plan.reading, whose)?;
         let mut kept = Kept::default();
-        while let Some([record, _]) =
-            reader.read_or_skip(self.plan.policy.allows(Cause::Malformed))?
-        {
+        while let Some([record, _]) = reader.read_judged(&self.plan.policy)? {
             kept.push(record, reader.feed())?;
         }
         let mut records = kept.records;
@@ -82,7 +79,7 @@ impl Reduction<'_> {
         if self.plan.reading.is_foreign() {
             let program = &self.plan.subjects[0].name;
             say(format!(
-                "note: this is a trace in pasc's own format; run it with `pasc run {program} --trace {name} --as-service`"
+                "note: this is a trace in pasc's own format; run it with `pasc run {program} --trace {name}`"
             ));
         }
         if is_minimal {

@@ -7,12 +7,12 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::progress::Progress;
 use pasc_console::report::{count, say};
+use pasc_job::doubts::Policy;
 use pasc_job::feed::{Reading, Records};
 use pasc_traces::{Problem, Record, Whose, shown};
 use pasc_vm::frame::Frame;
 use pasc_vm::timer::{self, Order};
 use pasc_vm::wire;
-use std::path::Path;
 
 /// The most findings that are reported one by one.
 const MAX_FINDINGS: u64 = 100;
@@ -25,6 +25,12 @@ struct Findings {
 }
 
 impl Findings {
+    /// For a text that starts with its place.
+    fn report_text(&mut self, text: &str) -> Result<(), Failed> {
+        let (place, problem) = text.split_once(": ").unwrap_or(("", text));
+        self.report(place, problem)
+    }
+
     fn report(&mut self, place: &str, problem: &str) -> Result<(), Failed> {
         self.number += 1;
         if self.number > MAX_FINDINGS {
@@ -39,13 +45,13 @@ impl Findings {
     }
 }
 
-/// Reads a trace to its end.
-pub fn verify(whose: Whose, trace: &Path, json: bool) -> Result<Code, Failed> {
-    verify_files(whose, &Reading::of_trace(trace), json)
-}
-
-/// Like [`verify`], for any files that a run can read.
-pub fn verify_files(whose: Whose, reading: &Reading, json: bool) -> Result<Code, Failed> {
+/// Reads files to their end. A doubt that is not allowed is a problem too.
+pub fn verify(
+    whose: Whose,
+    reading: &Reading,
+    policy: &Policy,
+    json: bool,
+) -> Result<Code, Failed> {
     let mut reader = Records::open(reading, whose)?;
     let mut findings = Findings {
         out: Standard::new(),
@@ -56,7 +62,15 @@ pub fn verify_files(whose: Whose, reading: &Reading, json: bool) -> Result<Code,
     let mut records = 0;
     let mut last: Option<(u64, u64)> = None;
     loop {
-        match reader.read() {
+        let read = reader.read();
+        for doubt in reader.doubts.drain(..) {
+            if policy.allows(&doubt) {
+                say(format!("warning: {}", doubt.text));
+            } else {
+                findings.report_text(&doubt.text)?;
+            }
+        }
+        match read {
             Ok(None) => break,
             Ok(Some(record)) => {
                 records += 1;
@@ -66,10 +80,7 @@ pub fn verify_files(whose: Whose, reading: &Reading, json: bool) -> Result<Code,
                 }
                 last = Some((record.ordinal, record.time));
             }
-            Err(Problem::Malformed(text)) => {
-                let (place, problem) = text.split_once(": ").unwrap_or(("", &text));
-                findings.report(place, problem)?;
-            }
+            Err(Problem::Malformed(text)) => findings.report_text(&text)?,
             Err(problem) => return Err(problem.into()),
         }
     }

@@ -1,8 +1,8 @@
 //! Writes traces in either form.
 
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::Target;
 use pasc_console::report::{count, say};
+use pasc_console::target::Target;
 use pasc_host::sides::both;
 use pasc_job::read::Form;
 use pasc_traces::{Record, Whose, frames, jsonl, shown};

@@ -99,14 +99,15 @@ impl Computer {
 
 impl FileSystem for Os {
     fn open(&self, path: &Path, access: Access) -> io::Result<Box<dyn File>> {
-        let creates = access == Access::Create;
-        let disk = &mut self
-            .call(if creates { Call::Name } else { Call::Lookup }, path)?
-            .disk;
-        let inode = if creates {
-            disk.create(path, false)?
-        } else {
-            disk.find(path)?
+        let call = match access {
+            Access::Create | Access::Draft => Call::Name,
+            Access::Read | Access::Write => Call::Lookup,
+        };
+        let disk = &mut self.call(call, path)?.disk;
+        let inode = match access {
+            Access::Create => disk.create(path, false)?,
+            Access::Draft => disk.find(path).or_else(|_| disk.create(path, false))?,
+            Access::Read | Access::Write => disk.find(path)?,
         };
         disk.inode(inode).handles += 1;
         Ok(Box::new(Handle {

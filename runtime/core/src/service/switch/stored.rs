@@ -8,7 +8,7 @@ use crate::service::error::{Error, Obstacle};
 use crate::service::module;
 use crate::service::protocol::{PascFrame, PascInherit};
 use crate::service::rules::RECENT_VERSIONS;
-use crate::service::versions::{fingerprints, retired_version};
+use crate::service::versions::{answers_with_records, fingerprints, retired_version};
 use pasc_host::machine::Machine;
 use pasc_host::version::Version;
 use pasc_vm::program::marks::Marks;
@@ -17,7 +17,7 @@ use pasc_vm::types::TypeId;
 use pasc_vm::upgrade::forces_rollback;
 use pasc_vm::versions::converter;
 use pasc_vm::{Program, Value};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 /// A stored message.
 pub(crate) struct Waiting {
@@ -48,10 +48,14 @@ pub(super) fn inheritance(
     next: &Version,
 ) -> Result<PascInherit, Error> {
     let mut known = fingerprints(&next.program).collect();
-    let retired = before
-        .iter()
-        .filter_map(|it| retired_version(it, &mut known))
-        .enumerate();
+    let retire = |version: &Version| {
+        // Such a version keeps all its messages, and so stays in the list, where it tells a front which form the callers expect.
+        if Marks::of(&next.program).quotes_by_default && answers_with_records(version) {
+            return retired_version(version, &mut BTreeSet::new());
+        }
+        retired_version(version, &mut known)
+    };
+    let retired = before.iter().filter_map(retire).enumerate();
     let needed =
         retired.filter(|(age, it)| *age < RECENT_VERSIONS || !it.program.messages.is_empty());
     let earlier = Vec::from_iter(needed.filter_map(|(_, it)| it.to_bytes()));

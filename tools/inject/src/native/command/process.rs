@@ -232,7 +232,7 @@ impl<'s> Launcher<'s> {
             took: started.elapsed(),
             parts: process.parts,
             status: status?,
-            stdout: contents(stdout)?,
+            stdout: without_failure_line(contents(stdout)?),
             files: if self.settings.writes_files {
                 take_files()?
             } else {
@@ -267,4 +267,11 @@ fn take_files() -> io::Result<BTreeMap<String, Vec<u8>>> {
     }
     fs::remove_dir_all(folder)?;
     Ok(files)
+}
+
+/// The line with which a failed run ends its stdout is no output.
+fn without_failure_line(mut stdout: Vec<u8>) -> Vec<u8> {
+    let outputs = stdout.strip_suffix(pasc_traces::FAILURE_LINE.as_bytes());
+    stdout.truncate(outputs.unwrap_or(&stdout).len());
+    stdout
 }

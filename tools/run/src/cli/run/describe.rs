@@ -5,7 +5,7 @@ use crate::project::may_be_trace;
 use crate::run::StatsForm;
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
-use pasc_job::file::{self, Changes, JobFile};
+use pasc_job::file::{self, Changes, JobFile, with_settings_of_job};
 use pasc_job::job::Job;
 use pasc_job::options::printing::Format;
 use pasc_job::options::words;
@@ -14,12 +14,25 @@ use pasc_job::state::Places;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 
+/// The settings of a job that a real run may take from the command line.
+const REAL_OPTIONS: [&str; 7] = [
+    "param",
+    "limit",
+    "allow",
+    "skip-malformed",
+    "mode",
+    "repair",
+    "two-cores",
+];
+
 /// A run with its arguments, and the job that they describe.
 pub(super) struct Request {
     pub(super) args: RunArgs,
     pub(super) job: Job,
     /// Where the job comes from, if it has a file.
     pub(super) origin: Option<(JobFile, Changes)>,
+    /// Says where settings come from that the user has not given.
+    pub(super) note: Option<String>,
 }
 
 impl PartialEq for Request {
@@ -39,15 +52,15 @@ impl Request {
                 "name one program, in front of the files to read; `--process ADDRESS=PROGRAM` adds another",
             ));
         }
-        let Some(path) = args.job_file() else {
-            let job = recorded::completed(args.without_job_file()?, args.expect.as_deref())?;
-            return Ok(Request::of_job(args.clone(), job));
-        };
-        if args.file.as_ref().is_some_and(is_program) {
+        let names_program = args.file.as_ref().is_some_and(is_program);
+        if names_program && !args.choice.input.is_empty() {
             return Err(Failed::usage(
-                "with `--job` or `--input`, the job file names the program; leave it out here",
+                "with `--input`, the job file names the program; leave it out here",
             ));
         }
+        let Some(path) = args.job_file().filter(|_| !names_program) else {
+            return Request::of_program(args);
+        };
         let first = args.file.iter().filter(|file| *file != path);
         let changes = Changes {
             test: None,
@@ -57,11 +70,27 @@ impl Request {
         Request::of_file(args.clone(), path, changes)
     }
 
+    /// Saved outputs have recorded their own parameters.
+    fn of_program(args: &RunArgs) -> Result<Request, Failed> {
+        let mut job = recorded::completed(args.without_job_file()?, args.expect.as_deref())?;
+        let mut note = None;
+        let is_recorded = args.expect.as_ref().is_some_and(|file| file.exists());
+        if let Some(program) = job.program.as_ref().filter(|_| !is_recorded) {
+            let settings = &mut job.args.recorded.program;
+            note = with_settings_of_job(settings, program, args.choice.job.as_deref())?;
+        }
+        Ok(Request {
+            note,
+            ..Request::of_job(args.clone(), job)
+        })
+    }
+
     pub(super) fn of_job(args: RunArgs, job: Job) -> Request {
         Request {
             args,
             job,
             origin: None,
+            note: None,
         }
     }
 
@@ -102,6 +131,7 @@ impl Request {
             args,
             job,
             origin: Some((file, changes)),
+            note: None,
         })
     }
 
@@ -125,10 +155,51 @@ impl Request {
     pub(super) fn delivery(&self) -> Delivery {
         if self.args.withholds_outputs() {
             Delivery::Withhold
-        } else if self.args.may_commit() && self.job.args.protection.mode.len() <= 1 {
+        } else if !self.args.dry_run && self.experiment().is_none() {
             Delivery::Commit
         } else {
             Delivery::Print
+        }
+    }
+
+    pub(super) fn writes_files(&self) -> bool {
+        self.origin
+            .as_ref()
+            .is_some_and(|(file, _)| file.writes_files())
+    }
+
+    /// The option that keeps this from being a real run of its job, if any.
+    fn experiment(&self) -> Option<String> {
+        let args = &self.args;
+        let is_usual = |word: &String| REAL_OPTIONS.contains(&words::name_of(word));
+        let of_job = words::of(&args.options)
+            .into_iter()
+            .find(|word| !is_usual(word));
+        let others = [
+            ("a second `--mode`", self.job.args.protection.mode.len() > 1),
+            ("`--from`", args.from.is_some()),
+            ("`--flip`", !args.flip.is_empty()),
+            ("`--compare`", args.compare),
+            ("`--state`", args.state.is_some()),
+            ("`--no-optimise`", args.optimise != Default::default()),
+            ("coverage", args.coverage.is_wanted()),
+        ];
+        let other = others.into_iter().find(|(_, is_given)| *is_given);
+        let of_job = of_job.map(|word| match words::name_of(&word) {
+            "check" => "`--invariants`".to_owned(),
+            name => format!("`--{name}`"),
+        });
+        of_job.or(other.map(|(name, _)| name.to_owned()))
+    }
+
+    /// An experiment must neither replace the results, nor look like a run that has.
+    pub(super) fn refuse_experiment(&self) -> Result<(), Failed> {
+        let is_meant = self.args.dry_run || self.args.withholds_outputs();
+        match self.experiment() {
+            Some(option) if self.writes_files() && !is_meant => Err(Failed::usage(format!(
+                "a run with {option} would not write the results of this job; add `--dry-run` to print them, or put settings for real runs into the job file"
+            ))),
+            _ => Ok(()),
         }
     }
 
@@ -247,28 +318,5 @@ impl RunArgs {
 
     fn withholds_outputs(&self) -> bool {
         self.expect.is_some() || self.inspect.is_given()
-    }
-
-    /// Whether all options are on the list of those that a real run may have. Any new option therefore makes a dry run.
-    fn may_commit(&self) -> bool {
-        let mut listed = RunArgs {
-            file: self.file.clone(),
-            more: self.more.clone(),
-            trace: self.trace.clone(),
-            choice: self.choice.clone(),
-            stats: self.stats,
-            new_state: self.new_state,
-            scratch: self.scratch.clone(),
-            ..RunArgs::default()
-        };
-        listed.options.protection = self.options.protection.clone();
-        let given = &self.options.recorded;
-        let kept = &mut listed.options.recorded;
-        kept.program.param = given.program.param.clone();
-        kept.program.limit = given.program.limit.clone();
-        kept.allow = given.allow.clone();
-        kept.strict = given.strict;
-        kept.schedule.skip_malformed = given.schedule.skip_malformed;
-        listed == *self
     }
 }

@@ -20,7 +20,7 @@ use crate::run::{StateForm, StatsForm};
 use clap::Args;
 use context::{Context, run_reviewed};
 use describe::Request;
-use pasc_console::exit::{Code, Failed};
+use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::report::say;
 use pasc_console::review::Review;
 use pasc_host::cores::NoSecondCore;
@@ -31,6 +31,7 @@ use pasc_job::machine::Subject;
 use pasc_job::options::{FAULTS, JobArgs, assignment};
 use pasc_job::plan::Delivery;
 use pasc_vm::record::contents::Contents;
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 /// What `-h` shows. With the usage, it fits a terminal of 24 lines and 80 columns.
@@ -81,7 +82,7 @@ Examples:
 
 #[derive(Args, Clone, Default, PartialEq)]
 struct JobChoice {
-    /// Job file to use [default without a program: pasc.toml]
+    /// Job file to use [default: pasc.toml]; with a program, only its parameters and limits
     #[arg(long, value_name = "FILE")]
     job: Option<PathBuf>,
     /// Read this file or pattern for an input of the job, instead of its own; can be repeated
@@ -108,6 +109,9 @@ pub struct RunArgs {
     /// Print the results of a job instead of writing their files
     #[arg(long)]
     dry_run: bool,
+    /// Let the results of a job replace files that hold something else, such as other columns
+    #[arg(long)]
+    replace: bool,
     /// Start a job that has a `state` for the first time, with an empty one
     #[arg(long, conflicts_with = "from")]
     new_state: bool,
@@ -194,12 +198,19 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
         // If the file is also the program or the trace, reading that protects it again.
         pasc_traces::inputs::release(expected);
     }
-    let requests = twice("an argument", |side| Request::new(both[side]))?;
-    let [request, _] = &requests;
+    let mut requests = both_requests(|side| Request::new(both[side]))?;
     let wants_two_cores = |request: &Request| request.job.args.protection.two_cores;
-    if requests.iter().any(wants_two_cores) && request.conflict().is_none() {
-        use_two_cores(request, parse)?;
+    if requests.iter().any(wants_two_cores) && requests[0].conflict().is_none() {
+        use_two_cores(&requests[0])?;
+        // One core may have made both requests so far.
+        requests = both_requests(|_| Request::new(&parse()?))?;
+        if requests[0].args != *args {
+            return Err(Damaged("an argument").into());
+        }
     }
+    let [request, _] = &requests;
+    request.refuse_experiment()?;
+    request.note.iter().for_each(say);
     if let Some(note) = recorded::forgotten(request) {
         say(note);
     }
@@ -209,17 +220,40 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
     twice("an argument", |side| Ok::<_, Failed>(&requests[side]))?;
     if ended.is_err() {
         code_check::check()?;
-    } else if request.delivery() == Delivery::Print
-        && let Some((file, _)) = &request.origin
-        && file.writes_files()
-    {
-        say(dry_run_note(args, &file.path));
+    } else if request.delivery() == Delivery::Print && request.writes_files() {
+        say("note: this was a dry run, which wrote no file");
     }
     pasc_job::world::confirm_success(ended).map_err(|failed| recorded::explain(failed, request))
 }
 
-/// One core may have made both requests so far, so each core makes the request again.
-fn use_two_cores(request: &Request, parse: ParseAgain) -> Result<(), Failed> {
+/// The sides look at the folders one after the other, so they also differ if a file arrives in between. Then they look again.
+fn both_requests(
+    request: impl Fn(usize) -> Result<Request, Failed> + Sync,
+) -> Result<[Request; 2], Failed> {
+    const LOOKS: usize = 5;
+    let mut listings = BTreeSet::new();
+    for _ in 0..LOOKS {
+        let requests = twice_with_files("an argument", |side| {
+            let request = request(side);
+            let files = request
+                .iter()
+                .flat_map(|request| request.job.files().cloned());
+            listings.extend((side == 0).then(|| Vec::from_iter(files)));
+            request
+        });
+        if !matches!(&requests, Err(failed) if failed.code == Code::Trap) {
+            return requests;
+        }
+    }
+    if listings.len() > 1 {
+        return Err(Failed::io(
+            "files keep arriving or leaving where the job looks for its inputs; run it again once that has ended",
+        ));
+    }
+    Err(Damaged("an argument").into())
+}
+
+fn use_two_cores(request: &Request) -> Result<(), Failed> {
     use_two_cores_for_sides().map_err(|why| match why {
         NoSecondCore::NoThread(error) => Failed::io(format!(
             "`--two-cores` cannot start a thread: {error}; raise the limits on memory and threads"
@@ -232,21 +266,5 @@ fn use_two_cores(request: &Request, parse: ParseAgain) -> Result<(), Failed> {
             };
             Failed::usage(format!("`--two-cores` is not possible here: {why}{advice}"))
         }
-    })?;
-    let [again, _] = twice("an argument", |_| Request::new(&parse()?))?;
-    if again != *request {
-        return Err(Damaged("an argument").into());
-    }
-    Ok(())
-}
-
-fn dry_run_note(args: &RunArgs, job: &Path) -> String {
-    let mut note = "note: this was a dry run, which wrote no file".to_owned();
-    if !args.dry_run {
-        note += &format!(
-            "; a real run takes its settings from {}, and only inputs, parameters, limits, allowed doubts, protection and statistics from options",
-            job.display()
-        );
-    }
-    note
+    })
 }

@@ -5,7 +5,7 @@ use super::{NodeSupport, SavedState};
 use crate::cli::mode::ModeName;
 use crate::load;
 use crate::run::{Question, reports};
-use pasc_console::exit::Failed;
+use pasc_console::exit::{Failed, twice_with_files};
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
 use pasc_job::plan::Plan;
@@ -63,8 +63,10 @@ fn plan(
     let mut plan = request.plan(programs, mode, (!is_repeated).then_some(hash_key))?;
     plan.delivery = request.delivery();
     plan.reports = reports(args.state, args.stats);
-    // A doubt must not keep anybody from looking for its cause.
-    plan.policy.is_strict &= !args.inspect.is_given();
+    plan.replaces = args.replace;
+    if args.inspect.is_given() {
+        plan.policy.allow_all_that_read();
+    }
     if let Some(folder) = &args.scratch {
         for (result, output) in plan.results.iter_mut().zip(&request.job.outputs) {
             result.path = folder.join(&output.message);
@@ -86,7 +88,7 @@ pub(super) fn resume(
         return pasc_job::resume::open(both.map(|request| &request.job), [first, second], plans);
     }
     let mut image = None;
-    twice("the saved state", |side| {
+    twice_with_files("the saved state", |side| {
         let Request { args, job, .. } = both[side];
         let Some(path) = args.from.as_deref() else {
             return Ok::<_, Failed>(None);

@@ -2,6 +2,7 @@
 
 use super::describe::Request;
 use crate::folder::canonical;
+use crate::project;
 use crate::snapshots::expected::{FORMAT, Header, Source};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
@@ -26,10 +27,6 @@ pub(super) fn options(job: &Job, expected: &Path) -> Vec<String> {
     let mut args = job.args.recorded.clone();
     args.seed.take_if(|seed| *seed == 0);
     args.incarnation.take_if(|count| *count == 0);
-    args.schedule
-        .timers
-        .take_if(|timers| *timers == job.usual_timers());
-    args.schedule.as_service &= job.file.is_none() || !job.is_foreign();
     for (_, program) in &mut args.process {
         *program = relative(Path::new(program), &folder).display().to_string();
     }
@@ -150,6 +147,7 @@ pub(super) fn explain(mut failed: Failed, request: &Request) -> Failed {
     if let Some(expected) = &request.args.expect
         && failed.code == Code::Usage
         && request.origin.is_none()
+        && request.note.is_none()
         && request.job.args != request.args.options
     {
         failed.text += &format!(
@@ -200,7 +198,6 @@ fn of_project(folder: &Path) -> Option<(PathBuf, Vec<RecordedArgs>)> {
         let job = file.job(&file.without_files()).ok()?;
         let of_inputs = job.inputs.into_iter().map(|input| {
             let mut args = job.args.recorded.clone();
-            args.schedule.as_service &= !input.args.is_foreign();
             args.files = input.args;
             args
         });
@@ -216,11 +213,9 @@ pub(crate) fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, 
     if expected.exists() {
         return read_options(expected);
     }
-    let mut project = std::path::absolute(folder_of(trace)).unwrap_or_default();
-    if project.ends_with("traces") {
-        project.pop();
-    }
-    let (source, inputs) = of_project(&project).unwrap_or_default();
+    let own = std::path::absolute(folder_of(trace)).unwrap_or_default();
+    let project = traces_folder(&own).and_then(Path::parent).unwrap_or(&own);
+    let (source, inputs) = of_project(project).unwrap_or_default();
     let [usual] = &inputs[..] else {
         return Ok(Vec::new());
     };
@@ -228,10 +223,7 @@ pub(crate) fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, 
     if file::is_job_name(&source) {
         args.program = usual.program.clone();
     }
-    if usual.files.is_foreign() && is_trace(trace) {
-        args.schedule.as_service = true;
-    } else {
-        args.schedule.as_service = usual.schedule.as_service;
+    if !(usual.files.is_foreign() && is_trace(trace)) {
         args.schedule.advance = usual.schedule.advance.clone();
         args.files = usual.files.clone();
     }
@@ -239,7 +231,11 @@ pub(crate) fn options_for(trace: &Path, expected: &Path) -> Result<Vec<String>, 
 }
 
 /// Names the options that the program's project has, but that this run lacks.
-pub(super) fn forgotten(Request { args, job, origin }: &Request) -> Option<String> {
+pub(super) fn forgotten(
+    Request {
+        args, job, origin, ..
+    }: &Request,
+) -> Option<String> {
     if origin.is_some() || args.expect.is_some() {
         return None;
     }
@@ -255,7 +251,6 @@ pub(super) fn forgotten(Request { args, job, origin }: &Request) -> Option<Strin
         _ => usual.files.is_foreign() || !is_foreign,
     };
     let mut usual = inputs.into_iter().find(fits)?;
-    usual.schedule.as_service &= !job.is_service();
     usual.schedule.until = None;
     usual.check = false;
     usual.final_invariants = false;
@@ -295,8 +290,17 @@ pub(crate) fn expected_of(file: &Path) -> Option<PathBuf> {
         .strip_suffix("trace")
     {
         Some(start) if !beside.exists() => Some(file.with_file_name(format!("{start}{EXPECTED}"))),
-        _ => (folder_of(file).ends_with("traces") || beside.exists()).then_some(beside),
+        _ => (traces_folder(folder_of(file)).is_some() || beside.exists()).then_some(beside),
     }
+}
+
+/// The folder `traces` that this one is, or is in. A program in between starts another project.
+fn traces_folder(folder: &Path) -> Option<&Path> {
+    let is_end =
+        |folder: &&Path| folder.ends_with("traces") || !project::sources(folder).is_empty();
+    let has_one = folder.iter().any(|part| part == "traces");
+    let end = folder.ancestors().find(|folder| !has_one || is_end(folder));
+    end.filter(|folder| folder.ends_with("traces"))
 }
 
 fn folder_of(file: &Path) -> &Path {

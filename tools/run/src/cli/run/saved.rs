@@ -94,7 +94,9 @@ impl SavedTrace<'_> {
             let request = self.request(&self.options()?)?;
             let programs = tools::programs(&request.job, crate::load::program)?;
             let plan = request.plan(&programs, ModeName::Plain, None)?;
-            Records::open(&plan.reading, plan.subjects[0].whose())?.read_or_skip(false)
+            Records::open(&plan.reading, plan.subjects[0].whose())?
+                .read()
+                .map_err(Failed::from)
         });
         read.is_ok()
     }

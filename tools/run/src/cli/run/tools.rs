@@ -12,7 +12,7 @@ use pasc_job::job::Job;
 use pasc_job::machine::Subject;
 use pasc_job::options::files::FileArgs;
 use pasc_job::options::schedule::ScheduleArgs;
-use pasc_job::options::{ProgramArgs, words};
+use pasc_job::options::{DoubtArgs, ProgramArgs, words};
 use pasc_job::plan::Plan;
 use pasc_job::replay::Replay;
 use pasc_job::world::start_machines;
@@ -30,6 +30,8 @@ pub struct ReplayArgs {
     program: ProgramArgs,
     #[command(flatten)]
     schedule: ScheduleArgs,
+    #[command(flatten)]
+    doubts: DoubtArgs,
     #[command(flatten)]
     files: FileArgs,
 }
@@ -61,6 +63,7 @@ impl ReplayArgs {
         let others = [
             words::of(&self.program),
             words::of(&self.schedule),
+            words::of(&self.doubts),
             words::of(&self.files),
         ];
         job.chain(inputs).chain(others.concat()).collect()
@@ -78,6 +81,7 @@ impl Studied<'_> {
         let options = &mut args.options.recorded;
         options.program = self.options.program.clone();
         options.schedule = self.options.schedule.clone();
+        options.doubts = self.options.doubts.clone();
         options.files = self.options.files.clone();
         options.seed = self.seed;
         Request::new(&args)
@@ -110,6 +114,7 @@ impl Studied<'_> {
             return Ok((job, plan));
         }
         let plan = request.plan(&programs, mode, None)?;
+        request.note.iter().for_each(say);
         if let Some(state) = &request.job.state {
             say(format!(
                 "note: this command reads all files, and starts without {}",
@@ -125,6 +130,7 @@ impl Studied<'_> {
         let mut replay = Replay::open(&plan)?;
         let inputs = replay.inputs(&mut start_machines(&plan, None)?);
         for doubt in &replay.doubts {
+            plan.policy.judge(doubt)?;
             say(format!("warning: {}", doubt.text));
         }
         let first = &plan.subjects[0];

@@ -5,7 +5,7 @@
 mod diagnostics;
 
 use crate::cli::run::{NodeSupport, check_job};
-use crate::commands::folders;
+use crate::commands::folders::{self, PathArgs};
 use crate::folder::{Imports, canonical};
 use crate::load::unloaded::Unloaded;
 use crate::load::{self, Loaded};
@@ -22,9 +22,8 @@ use std::path::{Path, PathBuf};
 /// Check programs for errors
 #[derive(Args)]
 pub struct CheckArgs {
-    /// Programs, job files, cluster files, or directories to search for programs
-    #[arg(default_value = ".", value_name = "PATH")]
-    pub files: Vec<PathBuf>,
+    #[command(flatten)]
+    pub paths: PathArgs,
     /// Print each error and warning as a JSON object on stdout
     #[arg(long)]
     json: bool,
@@ -35,7 +34,8 @@ pub struct CheckArgs {
 
 /// Checks the files, also those in folders. An error in one does not stop the check.
 pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
-    let files = folders::programs(&args.files)?;
+    let paths = args.paths.all();
+    let files = folders::programs(&paths)?;
     let imports = Imports::read(&files);
     let mut checker = Checker {
         json: args.json.then(Standard::new),
@@ -49,7 +49,7 @@ pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     };
     let programs = imports.programs();
     let is_program = |file: &Path| !is_test_file(file) && programs.contains(&*canonical(file));
-    let named: BTreeSet<&Path> = args.files.iter().map(PathBuf::as_path).collect();
+    let named: BTreeSet<&Path> = paths.iter().map(PathBuf::as_path).collect();
     let is_wanted = |file: &Path| {
         named.contains(file) || is_program(file) || is_test_file(file) || imports.has_tests(file)
     };
@@ -69,7 +69,7 @@ pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
         left.retain(|file| !round.contains(file) && !checker.covered.contains(&canonical(file)));
     }
     if code == Code::Done {
-        for path in &args.files {
+        for path in &paths {
             for file in folders::Found::below(path)?.jobs {
                 let checked =
                     JobFile::read(&file).and_then(|job| job.iter().try_for_each(check_job));

@@ -12,7 +12,9 @@ use crate::snapshots::expected::Header;
 use crate::snapshots::listing;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
+use pasc_console::links::resolved;
 use pasc_console::report::{count, count_grouped, quoted, say};
+use pasc_console::target::whole_file;
 use pasc_console::unfinished::Unfinished;
 use pasc_job::file::{self, keys, patterns};
 use pasc_job::options::words;
@@ -29,9 +31,12 @@ pub struct NewArgs {
     /// Create a service that runs on three nodes, with a cluster file
     #[arg(long)]
     replicated: bool,
-    /// Declare a message that fits every record of this CSV, TSV, JSON or log file, and copy its first records as a trace
+    /// Declare a message that fits every record of this CSV, TSV, JSON or log file
     #[arg(long, value_name = "FILE", conflicts_with = "replicated")]
     sample: Option<PathBuf>,
+    /// With `--sample`: copy the first records into the project as a test, which git will commit
+    #[arg(long, requires = "sample")]
+    copy_records: bool,
     /// With `--sample`: skip malformed records with a warning, instead of stopping
     #[arg(long, requires = "sample")]
     skip_malformed: bool,
@@ -52,12 +57,14 @@ struct Project {
 /// The longest name of a project, in characters.
 const MAX_NAME: usize = 40;
 
+const IGNORED: &str = include_str!("ignored.template");
+
 /// The files of a project.
 const FILES: [(&str, &str); 4] = [
     ("NAME.pasc", include_str!("NAME.pasc")),
     ("trace.jsonl", include_str!("trace.jsonl")),
     ("README.md", include_str!("project.md")),
-    (".gitignore", "*.pascb\n"),
+    (".gitignore", IGNORED),
 ];
 
 /// The files of a replicated service.
@@ -119,16 +126,14 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
         }
         (None, None) => from_template(name, folder, args.replicated)?,
     };
-    let created = Unfinished::create(folder, |folder| {
-        std::fs::create_dir_all(folder)?;
-        files
-            .iter()
-            .try_for_each(|(file, text)| std::fs::write(folder.join(file), text))
-    });
+    let created = Unfinished::create(folder, |folder| std::fs::create_dir_all(folder));
     let unwritten = |error| Failed::write(&shown, &error);
     let ((), project) = created.map_err(unwritten)?;
+    let (inside, _) = project.names();
+    for (file, text) in &files {
+        whole_file(&inside.join(file), text.as_bytes())?;
+    }
     if let Some((trace, options)) = trace {
-        let (inside, _) = project.names();
         let saved = SavedTrace {
             program: &inside.join(format!("{name}.pasc")),
             trace: &inside.join(trace),
@@ -140,11 +145,11 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
             Header::line(&options),
             saved.transcript(&options)?
         );
-        std::fs::write(saved.expected, text).map_err(unwritten)?;
+        whole_file(saved.expected, text.as_bytes())?;
     }
     project.finish().map_err(unwritten)?;
     let commands = if args.replicated {
-        "pasc test --all\n  pasc sim cluster.toml"
+        "pasc test\n  pasc sim cluster.toml"
     } else {
         "pasc test\n  pasc run"
     };
@@ -171,15 +176,14 @@ fn from_template(name: &str, folder: &Path, is_replicated: bool) -> Result<Proje
             name,
             "messages",
             "trace.jsonl",
-            "trace.jsonl",
+            Some("trace.jsonl"),
             &[],
             0,
         ));
     }
     Ok(Project {
         files,
-        trace: (!is_replicated)
-            .then(|| ("trace.jsonl".to_owned(), vec!["--as-service".to_owned()])),
+        trace: (!is_replicated).then(|| ("trace.jsonl".to_owned(), Vec::new())),
         remark: String::new(),
     })
 }
@@ -194,47 +198,58 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
     };
     let sample = request.sample(&args.files)?;
     sample.notes.iter().for_each(say);
-    let (trace, _) = &sample.trace;
-    let readme = include_str!("sample.md")
-        .replace("NAME", name)
-        .replace("TRACE", trace);
-    let whole = patterns::escaped(&relative(path, &patterns::resolved(&args.folder)));
-    Ok(Project {
-        remark: format!(
-            "Its declarations fit {} of {}.\nCopied {} into {trace} and expected.jsonl; check both for private data before you commit them. ",
-            count_grouped(sample.records, "record"),
-            path.display(),
-            count(COPIED_RECORDS.min(sample.records as usize), "record")
+    let trace = args.copy_records.then(|| sample.trace.0.clone());
+    let whole = patterns::escaped(&relative(path, &resolved(&args.folder)));
+    let records = count_grouped(sample.records, "record");
+    let mut remark = format!("Its declarations fit {records} of {}.\n", path.display());
+    if let Some(trace) = &trace {
+        let copied = count(COPIED_RECORDS.min(sample.records as usize), "record");
+        remark += &format!(
+            "Copied {copied} into {trace} and expected.jsonl; check both for private data before you commit them. "
+        );
+    }
+    let (options, recorded) = (sample.words(), sample.recorded_words());
+    let mut files = vec![
+        job_file(
+            name,
+            "records",
+            &whole,
+            trace.as_deref(),
+            &options,
+            sample.title_lines,
         ),
-        trace: Some((trace.clone(), sample.recorded_words())),
-        files: vec![
-            job_file(
-                name,
-                "records",
-                &whole,
-                trace,
-                &sample.words(),
-                sample.title_lines,
-            ),
-            listing_of(&file, &sample.program),
-            (file, sample.source),
-            sample.trace,
-            ("README.md".to_owned(), readme),
-            (".gitignore".to_owned(), "*.pascb\n".to_owned()),
-        ],
+        listing_of(&file, &sample.program),
+        (file, sample.source),
+        (
+            "README.md".to_owned(),
+            include_str!("sample.md").replace("NAME", name),
+        ),
+        (".gitignore".to_owned(), IGNORED.to_owned()),
+    ];
+    files.extend(args.copy_records.then_some(sample.trace));
+    Ok(Project {
+        files,
+        trace: trace.map(|trace| (trace, recorded)),
+        remark,
     })
 }
 
-/// The name and text of a job file whose `input` reads `file`, and whose test reads `trace`.
+/// The name and text of a job file whose `input` reads `file`, and whose test, if any, reads `trace`.
 fn job_file(
     name: &str,
     input: &str,
     file: &str,
-    trace: &str,
+    trace: Option<&str>,
     options: &[String],
     title_lines: u64,
 ) -> (String, String) {
     let reading = words::among::<FileArgs>(options);
+    let test = match trace.map(keys::quoted) {
+        Some(trace) => {
+            format!("[test.first]\ninput = {{ {input} = {trace} }}\nexpect = \"expected.jsonl\"")
+        }
+        None => format!("# [test.first]\n# input = {{ {input} = \"tests/made-up.csv\" }}"),
+    };
     let text = format!(
         include_str!("job.template"),
         program = keys::quoted(&format!("{name}.pasc")),
@@ -242,7 +257,7 @@ fn job_file(
         input = input,
         file = keys::quoted(file),
         reading = explained::lines(&reading, title_lines),
-        trace = keys::quoted(trace),
+        test = test,
     );
     (file::NAME.to_owned(), text)
 }

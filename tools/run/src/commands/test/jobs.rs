@@ -3,7 +3,7 @@
 use super::traces::Trace;
 use crate::cli::run::expected_of;
 use pasc_console::exit::Failed;
-use pasc_job::file::patterns::resolved;
+use pasc_console::links::resolved;
 use pasc_job::file::{Changes, JobFile};
 use std::path::{Path, PathBuf};
 

@@ -2,7 +2,7 @@
 
 use super::report::Case;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::Target;
+use pasc_console::target::Target;
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use std::path::Path;
 
@@ -33,11 +33,6 @@ impl Junit {
         let line = case.line.to_string();
         test.extra.insert("line".into(), line.into());
         self.suite.add_test_case(test);
-    }
-
-    pub(super) fn skip(&mut self, file: &Path) {
-        let status = TestCaseStatus::skipped();
-        self.add_file(file, status, "`pasc test --all` checks it");
     }
 
     /// A file whose tests could not be run.

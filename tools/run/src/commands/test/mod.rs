@@ -10,7 +10,7 @@ mod snapshots;
 mod traces;
 mod watch;
 
-use super::folders;
+use super::folders::{self, PathArgs};
 use crate::cli::coverage::CoverageArgs;
 use crate::cli::inspect::InspectArgs;
 use crate::cli::mode::{self, ModeName};
@@ -35,11 +35,8 @@ use std::time::Instant;
 
 const TEST_EXAMPLES: &str = "\
 Examples:
-  Run the tests of all programs in this directory and below:
+  Check all tests, traces and listings in this directory and below; then review what has changed:
     pasc test
-
-  Also check the traces and the listings, which in a job needs no option; then review what has changed:
-    pasc test --all
     pasc test --accept
 
   Check one trace, and find out what the input on its line 517 did:
@@ -49,17 +46,16 @@ Examples:
   Run only the tests with `deposit` in their names, and repeat them whenever the program changes:
     pasc test bank.pasc --filter deposit --watch";
 
-/// Run the tests in your programs; with a job file or `--all`, also check traces and listings
+/// Run the tests in your programs, and check their traces and listings
 #[derive(Args)]
 #[command(after_help = TEST_EXAMPLES)]
 pub struct TestArgs {
-    /// Programs, test files, job files, traces, listings, or directories to search for programs
-    #[arg(default_value = ".", value_name = "PATH")]
-    files: Vec<PathBuf>,
-    /// Also check the traces against their expected outputs, and the programs against their listings [default in the folder of a job]
+    #[command(flatten)]
+    paths: PathArgs,
+    /// Check everything, as the command always does
     #[arg(long)]
     all: bool,
-    /// Like `--all`, but save the changed outputs and listings; on a terminal, ask about each
+    /// Save the changed outputs and listings; on a terminal, ask about each
     #[arg(long, conflicts_with_all = ["watch", "explain", "changes"])]
     accept: bool,
     /// Show each difference of a trace or a listing in full, however long
@@ -94,12 +90,6 @@ pub struct TestArgs {
     inspect: InspectArgs,
 }
 
-impl TestArgs {
-    fn wants_all(&self) -> bool {
-        self.all || self.accept
-    }
-}
-
 /// Runs the tests, once or whenever a file changes.
 pub fn test(args: &TestArgs) -> Result<Code, Failed> {
     let run = || {
@@ -118,7 +108,7 @@ pub fn test(args: &TestArgs) -> Result<Code, Failed> {
         snapshots
             .files()
             .map(Path::to_owned)
-            .chain(args.files.iter().cloned())
+            .chain(args.paths.all())
             .collect()
     };
     Ok(watch::watch(files, run))
@@ -126,7 +116,12 @@ pub fn test(args: &TestArgs) -> Result<Code, Failed> {
 
 /// Runs the tests of each file, also of folders; the code is the greatest that any of them asks for.
 fn run_all(args: &TestArgs) -> Result<Code, Failed> {
-    let sources = Vec::from_iter(args.files.iter().filter(|path| !is_snapshot(path)).cloned());
+    let paths = args.paths.all();
+    let programs = paths.iter().filter_map(|path| match is_snapshot(path) {
+        true => folders::program_of_job(path).ok()?,
+        false => Some(path.clone()),
+    });
+    let sources = Vec::from_iter(programs);
     let modes = &args.mode.map_or(mode::ALL.to_vec(), |mode| vec![mode]);
     let files = project::with_test_files(folders::programs(&sources)?);
     // A file without tests needs no compilation of its own if another one includes it.
@@ -168,16 +163,14 @@ fn run_all(args: &TestArgs) -> Result<Code, Failed> {
         snapshots.cover(&coverage);
     }
     args.coverage.report(&coverage.borrow())?;
-    if let Some(filter) = args.filter.as_deref().filter(|_| snapshots.is_empty()) {
-        report.refuse_if_empty(filter)?;
+    if snapshots.is_empty() {
+        report.refuse_if_empty(args.filter.as_deref())?;
     }
     if !sources.is_empty() {
-        report.summarise(&snapshots.skipped);
+        report.summarise();
     }
     if !report.has_broken_files() {
         code = code.max(snapshots.check(args, &mut report)?);
-    } else if args.wants_all() || sources.len() < args.files.len() {
-        say("note: traces and listings are checked once all programs compile");
     }
     report.finish()?;
     Ok(code)

@@ -8,7 +8,7 @@ use pasc_console::report::{count, painted, record, say};
 use pasc_lang::SourceFile;
 use pasc_vm::process::{Hardened, Mode};
 use serde_json::json;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::{Duration, Instant};
 
 /// One test, in every mode.
@@ -148,45 +148,33 @@ impl Report {
         self.junit.map_or(Ok(()), Junit::finish)
     }
 
-    /// A filter that has matched nothing is an error.
-    pub(super) fn refuse_if_empty(&self, filter: &str) -> Result<(), Failed> {
+    /// For a command without traces and listings: finding no test is an error.
+    pub(super) fn refuse_if_empty(&self, filter: Option<&str>) -> Result<(), Failed> {
         if self.passed + self.failed + self.broken > 0 {
             return Ok(());
         }
+        let Some(filter) = filter.filter(|_| !self.left_out.is_empty()) else {
+            let text = "found no test; write a `test` block, or save the listing and the outputs of the traces with `pasc test --accept`";
+            return Err(Failed::new(Code::Found, text));
+        };
         let names = Vec::from_iter(self.left_out.iter().map(|name| format!("{name:?}"))).join(", ");
         Err(Failed::usage(format!(
             "no test has `{filter}` in its name; there are {names}"
         )))
     }
 
-    /// Prints the totals of the tests in programs, and of the traces and listings that were skipped.
-    pub(super) fn summarise(&mut self, skipped: &[(Kind, PathBuf)]) {
-        if let Some(junit) = &mut self.junit {
-            skipped.iter().for_each(|(_, file)| junit.skip(file));
-        }
+    /// Prints the totals of the tests in programs.
+    pub(super) fn summarise(&self) {
         let broken = match self.broken {
             0 => String::new(),
-            broken => format!(", {} could not be tested", count(broken, "file")),
+            broken => format!(
+                ", {} could not be tested, so no trace or listing was checked",
+                count(broken, "file")
+            ),
         };
         let tests = count(self.passed, "test");
-        say(format!(
-            "{tests} passed, {} failed{broken}{}",
-            self.failed,
-            skipped_text(skipped)
-        ));
+        say(format!("{tests} passed, {} failed{broken}", self.failed));
     }
-}
-
-fn skipped_text(skipped: &[(Kind, PathBuf)]) -> String {
-    let mut parts = Vec::new();
-    for (kind, noun) in [(Kind::Trace, "trace"), (Kind::Listing, "listing")] {
-        let number = skipped.iter().filter(|(own, _)| *own == kind).count();
-        parts.extend((number > 0).then(|| count(number, noun)));
-    }
-    if parts.is_empty() {
-        return String::new();
-    }
-    format!("; skipped {}, which `--all` checks", parts.join(" and "))
 }
 
 fn outcome(has_passed: bool) -> String {

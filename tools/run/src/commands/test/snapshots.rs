@@ -8,13 +8,14 @@ use crate::cli::run::{SavedTrace, check_job};
 use crate::commands::folders::Found;
 use crate::commands::listing::{self, Listing, Tally, is_listing_name};
 use crate::coverage::Coverage;
+use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{count, quoted, record, say};
+use pasc_console::report::{count, quoted, say};
 use pasc_console::review::Review;
 use pasc_job::file::{JobFile, is_job_name};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// Whether a path names a trace, a listing, a job file or a folder with only traces.
 pub(super) fn is_snapshot(path: &Path) -> bool {
@@ -29,17 +30,15 @@ pub(super) struct Snapshots {
     traces: Vec<Trace>,
     listings: Vec<Listing>,
     jobs: Vec<JobFile>,
-    /// What only `--all` would check.
-    pub(super) skipped: Vec<(Kind, PathBuf)>,
 }
 
 impl Snapshots {
-    /// Those that the arguments name, those in the folders of jobs, and with `--all` those of all named programs and folders.
+    /// Those that the arguments name, and those of all named programs and folders.
     pub(super) fn find(args: &TestArgs) -> Result<Snapshots, Failed> {
         let mut found = Snapshots::default();
-        for path in &args.files {
+        for path in &args.paths.all() {
             if !is_snapshot(path) {
-                found.add_project(path, args.wants_all())?;
+                found.add_project(path, args.accept)?;
             } else if path.is_dir() {
                 found.traces.extend(traces::in_folder(path));
             } else if is_listing_name(path) {
@@ -49,6 +48,11 @@ impl Snapshots {
                     Failed::in_file(path, "this is a cluster file; `pasc sim` tests it")
                 })?;
                 found.traces.extend(jobs::tests(&job));
+                found.listings.extend(
+                    listing::find(path)?
+                        .into_iter()
+                        .filter(|it| it.file.exists()),
+                );
                 found.jobs.push(job);
             } else {
                 found.traces.extend(traces::named(path)?);
@@ -61,48 +65,24 @@ impl Snapshots {
         found
             .listings
             .retain(|listing| seen.insert((listing.file.clone(), None)));
-        found
-            .skipped
-            .retain(|(_, file)| seen.insert((file.clone(), None)));
         Ok(found)
     }
 
-    /// Adds those of a program or a folder.
-    fn add_project(&mut self, path: &Path, wants_all: bool) -> Result<(), Failed> {
-        let (jobs, broken) = jobs::read(&Found::below(path)?.jobs);
-        let files = jobs
+    /// Adds those of a program or a folder. A listing is missing only in a project that has a job or other listings.
+    fn add_project(&mut self, path: &Path, may_accept: bool) -> Result<(), Failed> {
+        let (jobs, _) = jobs::read(&Found::below(path)?.jobs);
+        self.traces.extend(traces::below(path)?);
+        let listings = listing::find(path)?;
+        let kept = listings
             .iter()
-            .map(|job| &job.path)
-            .chain(broken.iter().map(|test| &test.file));
-        let folders = Vec::from_iter(files.filter_map(|file| file.parent()));
-        let is_wanted = |file: &Path| {
-            let file = file.strip_prefix(".").unwrap_or(file);
-            wants_all
-                || folders
-                    .iter()
-                    .any(|folder| file.starts_with(folder.strip_prefix(".").unwrap_or(folder)))
-        };
-        let traces = if wants_all || !folders.is_empty() {
-            traces::below(path)?
-        } else if path.is_dir() || traces::has_snapshots(traces::folder_of(path)) {
-            record(false, || traces::below(path)).0.unwrap_or_default()
-        } else {
-            Vec::new()
-        };
-        for trace in traces {
-            if is_wanted(&trace.file) {
-                self.traces.push(trace);
-            } else {
-                self.skipped.push((Kind::Trace, trace.file));
-            }
-        }
-        for listing in listing::find(path)? {
-            if is_wanted(&listing.file) {
-                self.listings.push(listing);
-            } else if listing.file.exists() {
-                self.skipped.push((Kind::Listing, listing.file));
-            }
-        }
+            .map(|it| &it.file)
+            .filter(|file| file.exists());
+        let files = kept.chain(jobs.iter().map(|job| &job.path));
+        let projects = BTreeSet::from_iter(files.map(|file| canonical(traces::folder_of(file))));
+        self.listings.extend(listings.into_iter().filter(|listing| {
+            let folder = canonical(traces::folder_of(&listing.file));
+            may_accept || folder.ancestors().any(|above| projects.contains(above))
+        }));
         self.jobs.extend(jobs);
         Ok(())
     }
@@ -118,8 +98,6 @@ impl Snapshots {
         };
         self.traces.retain(|trace| is_wanted(&trace.file));
         self.listings.retain(|listing| is_wanted(&listing.file));
-        self.skipped
-            .retain(|(_, file)| file.to_string_lossy().contains(text));
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -149,7 +127,7 @@ impl Snapshots {
 
     /// Acts on `--explain` and `--changes`.
     pub(super) fn inspect(&self, args: &TestArgs) -> Result<Code, Failed> {
-        match (&self.traces[..], &args.files[..]) {
+        match (&self.traces[..], &args.paths.all()[..]) {
             ([trace], [_]) => trace
                 .saved()?
                 .run(&Review::new(false, false), &args.inspect),
@@ -186,7 +164,7 @@ impl Snapshots {
                     .map_err(|failed| with_advice(failed, &saved))
             })?);
         }
-        if args.all || !codes.is_empty() {
+        if !codes.is_empty() {
             let passed = codes.iter().filter(|code| **code == Code::Done).count();
             say(format!(
                 "{} passed, {} failed",
@@ -208,7 +186,11 @@ impl Snapshots {
 
 /// The command that accepts what this one has checked, and nothing else.
 fn accept_command(args: &TestArgs) -> String {
-    let paths = args.files.iter().filter(|path| *path != Path::new("."));
+    let paths = args
+        .paths
+        .all()
+        .into_iter()
+        .filter(|path| path != Path::new("."));
     let paths = paths.map(|path| format!(" {}", quoted(&path.to_string_lossy())));
     let filter = args
         .filter

@@ -59,7 +59,11 @@ impl Trace {
 
 /// The traces below a folder, or those of a program, in and below its folder.
 pub(super) fn below(path: &Path) -> Result<Vec<Trace>, Failed> {
-    let found = Found::below(if path.is_dir() { path } else { folder_of(path) })?;
+    let found = match Found::below(if path.is_dir() { path } else { folder_of(path) }) {
+        // A program can be a pipe, or have any name.
+        Err(failed) if failed.code == Code::Usage && !path.is_dir() => return Ok(Vec::new()),
+        found => found?,
+    };
     for link in found.links.iter().filter(|link| has_snapshots(link)) {
         say(format!(
             "note: skipped {}, which is behind a symbolic link; name it to check it",
@@ -86,7 +90,7 @@ pub(super) fn below(path: &Path) -> Result<Vec<Trace>, Failed> {
 }
 
 /// Whether a folder, or one directly inside it, has expected outputs.
-pub(super) fn has_snapshots(folder: &Path) -> bool {
+fn has_snapshots(folder: &Path) -> bool {
     let entries = |folder: &Path| {
         folder
             .read_dir()
@@ -199,7 +203,11 @@ fn project_of(trace: &Path) -> Result<PathBuf, Failed> {
 
 /// Expected outputs without a trace are a test too, which fails. They come first, because they explain why a renamed trace has none.
 fn in_project(found: &Found) -> Vec<Trace> {
-    let programs = Vec::from_iter(listing::programs_of(found));
+    let mut programs = listing::programs_of(found);
+    // A main file stays one if another program uses it.
+    let is_main = |file: &&PathBuf| project::is_named_as_main(&canonical(file));
+    programs.extend(found.programs.iter().filter(is_main).cloned());
+    let programs = Vec::from_iter(programs);
     let (jobs, mut traces) = jobs::read(&found.jobs);
     let mut recordings = found.recordings.clone();
     // Nothing is known of the files of a job that cannot be read.

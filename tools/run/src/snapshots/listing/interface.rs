@@ -37,5 +37,6 @@ pub(super) fn lines(program: &Program) -> Vec<String> {
         .chain(statuses)
         .chain(mailboxes)
         .chain(marks.quotes_decimals.then(|| "decimals as text".to_owned()))
+        .chain(marks.quotes_dates.then(|| "dates as text".to_owned()))
         .collect()
 }

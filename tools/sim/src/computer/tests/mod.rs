@@ -4,6 +4,7 @@
 
 mod changes;
 mod damage;
+mod drafts;
 mod outcomes;
 mod retirement;
 mod space;

@@ -1,8 +1,16 @@
 //! The calls of a file system, with the guarantees of POSIX and no more. Any of them can fail. A write survives a power cut
 //! only once its file is synced, and a name only once its directory is.
 
+#[cfg(unix)]
+mod real;
+#[cfg(unix)]
+mod rights;
+
+#[cfg(unix)]
+pub use real::Real;
+
 use std::io::{self, Read, Seek, Write};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Access {
@@ -11,6 +19,21 @@ pub enum Access {
     Write,
     /// Writes a new file that only its owner can read. Fails if the name exists.
     Create,
+    /// Reads and writes a file that is no link. If there is none, it is created, and only its owner can read it.
+    Draft,
+}
+
+/// Who may use a file.
+#[derive(Clone, Copy)]
+pub enum Rights<'a> {
+    /// Only its owner.
+    Private,
+    /// Exactly those who may use this other file.
+    Like(&'a Path),
+    /// The same, unless that would let everybody in.
+    PrivateLike(&'a Path),
+    /// Those who may use any new file, if they can read all these files.
+    Within(&'a [PathBuf]),
 }
 
 #[derive(Clone, Copy, Debug)]
@@ -46,6 +69,11 @@ pub trait FileSystem {
         false
     }
 
+    /// Fails if a file is read-only, or if a rename could not replace it.
+    fn check_replaceable(&self, _path: &Path) -> io::Result<()> {
+        Ok(())
+    }
+
     /// Takes away the rights of other users, if the node may.
     fn make_private(&self, _path: &Path) {}
 
@@ -74,4 +102,8 @@ pub trait File: Read + Write + Seek + Send {
 
     /// Whether it is certain that nobody else has the file open.
     fn is_only_handle(&self) -> bool;
+
+    fn set_rights(&self, _rights: Rights) -> io::Result<()> {
+        Ok(())
+    }
 }

@@ -1,0 +1,98 @@
+//! Checks the file of this program, which may have been damaged on its disk or in the system's cache before it started.
+//!
+//! A package has its checksum at its end. Any other build records one at its first start, under the id that the linker has given it.
+
+use memmap2::MmapOptions;
+use pasc_traces::json::hex;
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{FileExt, symlink};
+use std::path::{Path, PathBuf};
+
+/// `packaging/stamp` appends the CRC and then this.
+const STAMP: [u8; 8] = *b"PASCSUM1";
+const TRAILER_BYTES: u64 = 4 + STAMP.len() as u64;
+/// Mapping the file in parts keeps the process small.
+const WINDOW_BYTES: u64 = 2 << 20;
+/// The notes of an ELF file follow its headers.
+const HEADER_BYTES: usize = 4096;
+/// What stands between the length of a build id and the id: the type of its note, and the note's owner.
+const BUILD_ID: &[u8] = if cfg!(target_endian = "little") {
+    b"\x03\0\0\0GNU\0"
+} else {
+    b"\0\0\0\x03GNU\0"
+};
+
+/// Describes the damage, if there is any.
+pub(super) fn find_damage() -> io::Result<Option<String>> {
+    let file = File::open("/proc/self/exe")?;
+    let length = file.metadata()?.len();
+    let mut trailer = [0; TRAILER_BYTES as usize];
+    let body = length.saturating_sub(TRAILER_BYTES);
+    file.read_exact_at(&mut trailer, body)?;
+    let [a, b, c, d, mark @ ..] = trailer;
+    if mark == STAMP {
+        let is_intact = checksum(&file, body)? == u32::from_le_bytes([a, b, c, d]);
+        return Ok((!is_intact).then(|| describe("it was packaged", "")));
+    }
+    let Some(record) = record_of(&file, length)? else {
+        return Ok(None);
+    };
+    // A link is made in one step, so it is never seen half written.
+    let found = PathBuf::from(format!("{:08x}", checksum(&file, length)?));
+    match record.read_link() {
+        Ok(known) if known != found => {
+            let advice = format!(
+                "; if the error stays, that first start saw the damage, so remove {}",
+                record.display()
+            );
+            return Ok(Some(describe("its first start", &advice)));
+        }
+        Ok(_) => {}
+        // A user without a home has no place for the record.
+        Err(_) => drop(
+            fs::create_dir_all(record.with_file_name("")).and_then(|()| symlink(found, &record)),
+        ),
+    }
+    Ok(None)
+}
+
+fn describe(since: &str, advice: &str) -> String {
+    let path = std::env::current_exe().unwrap_or_default();
+    format!(
+        "{} has changed since {since}, so nothing was run\n   = install pasc again{advice}",
+        path.display()
+    )
+}
+
+/// Stripping a file keeps its build id, so the name has its length too.
+fn record_of(file: &File, length: u64) -> io::Result<Option<PathBuf>> {
+    let mut header = [0; HEADER_BYTES];
+    file.read_exact_at(&mut header, 0)?;
+    let id = memchr::memmem::find(&header, BUILD_ID).and_then(|at| {
+        let bytes = u32::from_ne_bytes(*header[..at].last_chunk()?);
+        header[at + BUILD_ID.len()..].get(..bytes as usize)
+    });
+    let chosen =
+        std::env::var_os("XDG_CACHE_HOME").filter(|folder| Path::new(folder).is_absolute());
+    let cache = chosen
+        .map(PathBuf::from)
+        .or_else(|| Some(std::env::home_dir()?.join(".cache")));
+    Ok(cache
+        .zip(id)
+        .map(|(cache, id)| cache.join(format!("pasc/binaries/{}-{length}", hex(id)))))
+}
+
+#[allow(
+    unsafe_code,
+    reason = "reading a copy of the file takes three times as long"
+)]
+fn checksum(file: &File, length: u64) -> io::Result<u32> {
+    let mut hasher = crc32fast::Hasher::new();
+    for start in (0..length).step_by(WINDOW_BYTES as usize) {
+        let bytes = WINDOW_BYTES.min(length - start) as usize;
+        // SAFETY: Linux lets nobody write to a file that is being executed.
+        hasher.update(&unsafe { MmapOptions::new().offset(start).len(bytes).map(file) }?);
+    }
+    Ok(hasher.finalize())
+}
