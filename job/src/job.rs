@@ -27,6 +27,8 @@ pub struct Job {
 /// Files that are read in the same way.
 #[derive(Clone, PartialEq)]
 pub struct Input {
+    /// The line of its table in the job file.
+    pub(crate) line: Option<usize>,
     /// At least one.
     pub files: Vec<PathBuf>,
     pub args: FileArgs,
@@ -36,6 +38,8 @@ pub struct Input {
 /// The file for one type of message.
 #[derive(Clone, PartialEq)]
 pub struct Output {
+    /// The line of its table in the job file.
+    pub(crate) line: usize,
     pub message: String,
     pub file: PathBuf,
     pub format: Format,
@@ -49,6 +53,7 @@ impl Job {
             file: None,
             program,
             inputs: vec![Input {
+                line: None,
                 files,
                 args: args.recorded.files.clone(),
                 history: HistoryArgs::default(),
@@ -74,17 +79,19 @@ impl Job {
         let own = args.program.own.as_deref();
         let mut processes = Vec::new();
         if let Some(file) = &self.program {
-            processes.push((own_address(own, file)?, file.clone()));
+            let address = own_address(own, file).map_err(|failed| failed.about("self", ""))?;
+            processes.push((address, file.clone()));
         } else if own.is_some() || args.process.is_empty() {
             let text = "`--self` needs a PROGRAM; those of `--process` have an address already";
             return Err(Failed::usage(text));
         }
         for (address, file) in &args.process {
             let file = PathBuf::from(file);
-            let address = own_address(Some(address), &file)?;
+            let blame = |failed: Failed| failed.about("process", &format!("{address}="));
+            let address = own_address(Some(address), &file).map_err(blame)?;
             if processes.iter().any(|(other, _)| *other == address) {
                 let text = format!("two processes have the address `{address}`; give each its own");
-                return Err(Failed::usage(text));
+                return Err(blame(Failed::usage(text)));
             }
             processes.push((address, file));
         }

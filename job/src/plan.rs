@@ -183,14 +183,15 @@ impl Plan {
                 path: output.file.clone(),
                 successor: None,
                 predecessor: None,
-                printing: printing(output.format, vec![output.message.clone()], &output.args)?,
+                printing: printing(output.format, vec![output.message.clone()], &output.args)
+                    .map_err(|failed| failed.in_table(Some(output.line)))?,
             })
         });
         let format = job.args.output.unwrap_or_default();
         for name in &args.only {
             let found = programs.iter().map(|program| find_message(program, name));
             if let Some(Err(why)) = found.reduce(Result::or) {
-                return Err(Failed::usage(format!("`--only`: {why}")));
+                return Err(Failed::usage(format!("`--only`: {why}")).about("only", name));
             }
         }
         Ok(Plan {
@@ -205,7 +206,12 @@ impl Plan {
             keeps_timers: job.state.is_some(),
             state: None,
             policy: Policy::of(job),
-            stdout: printing(format, args.only.clone(), &job.args.print)?,
+            stdout: printing(format, args.only.clone(), &job.args.print).map_err(|failed| {
+                match failed.blame {
+                    Some(_) => failed,
+                    None => failed.about("only", ""),
+                }
+            })?,
             results: results.collect::<Result<_, Failed>>()?,
             reading: reading(job, &programs)?,
             delivery: Delivery::Print,
@@ -231,7 +237,10 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
     let sources = job.inputs.iter().map(|input| {
         Ok(Source {
             files: input.files.clone(),
-            options: input.args.options_for(programs)?,
+            options: input
+                .args
+                .options_for(programs)
+                .map_err(|failed| failed.in_table(input.line))?,
             order: input.args.order,
         })
     });
@@ -249,6 +258,7 @@ fn advance_us(text: &str) -> Result<u64, Failed> {
         Failed::usage(format!(
             "`--advance`: expected a duration such as `90s` or `1d`, found `{text}`"
         ))
+        .about("advance", text)
     })
 }
 
@@ -298,10 +308,15 @@ fn subjects(
 /// Hands each parameter to the process that `ADDRESS/` names, or to all that have one of its name.
 fn give_params(given: &[(String, String)], processes: &mut [Subject]) -> Result<(), Failed> {
     for (name, value) in given {
+        let start = format!("{name}=");
+        let blame = |failed: Failed| failed.about("param", &start);
         let (takers, name) = match name.rsplit_once('/') {
             Some((address, name)) => {
                 let addresses: Vec<&str> = processes.iter().map(|it| it.whose().own).collect();
-                (vec![find_process(&addresses, address)?], name)
+                (
+                    vec![find_process(&addresses, address).map_err(blame)?],
+                    name,
+                )
             }
             None => {
                 let has =
@@ -318,7 +333,7 @@ fn give_params(given: &[(String, String)], processes: &mut [Subject]) -> Result<
         for index in takers {
             let process = &mut processes[index];
             let given = [(name.to_owned(), value.clone())];
-            let values = params(&process.program, &given)?;
+            let values = params(&process.program, &given).map_err(blame)?;
             process.options.params.extend(values);
         }
     }

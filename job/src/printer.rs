@@ -91,12 +91,12 @@ impl<'a> Printer<'a> {
         {
             return Err(Failed::usage(format!(
                 "`--checksums` adds `{NAME}`, but a message already has a field of that name; rename it, or use `--output jsonl`"
-            )));
+            )).about("checksums", ""));
         }
         if printing.has_checksums && printing.format == Format::Frames {
             return Err(Failed::usage(
                 "`--checksums` needs lines of text; each frame already has its number and a checksum of all its bytes",
-            ));
+            ).about("checksums", ""));
         }
         for name in &printing.only {
             let found = processes.iter().map(|whose| {

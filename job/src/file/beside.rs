@@ -29,7 +29,7 @@ pub fn with_settings_of_job(
             file.display()
         )));
     }
-    *given = words::parse(&[&added[..], &own].concat()).map_err(Failed::usage)?;
+    *given = words::parse(&[&added[..], &own].concat())?;
     let shown = Vec::from_iter(added.iter().map(|option| quoted(option))).join(" ");
     Ok((!added.is_empty()).then(|| format!("note: {} adds {shown}", file.display())))
 }

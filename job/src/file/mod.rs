@@ -3,6 +3,7 @@
 //! A key is the name of a long option, so this module has no list of them: it turns keys into [words], and the options parse those.
 
 mod beside;
+mod blame;
 pub mod keys;
 mod parse;
 pub mod patterns;
@@ -12,7 +13,7 @@ pub use beside::with_settings_of_job;
 use crate::job::{Input, Job, Output, RUN, numbered, previous};
 use crate::options::printing::{Format, OutputArgs};
 use crate::options::{InputArgs, ProgramArgs, words};
-use pasc_console::exit::{Code, Failed};
+use pasc_console::exit::Failed;
 use pasc_console::file_kind::check_name;
 use pasc_console::links::resolved;
 use pasc_traces::near::did_you_mean;
@@ -96,6 +97,11 @@ impl JobFile {
     }
 
     pub fn job(&self, changes: &Changes) -> Result<Job, Failed> {
+        self.describe(changes)
+            .map_err(|failed| self.locate(changes, failed))
+    }
+
+    fn describe(&self, changes: &Changes) -> Result<Job, Failed> {
         let test = changes.test.map(|index| &self.tests[index]);
         let top = words_of(&self.entries);
         let of_test = words_of(test.map_or(&[], |test| &test.entries));
@@ -105,15 +111,17 @@ impl JobFile {
         let mut job = Job {
             file: Some(self.path.clone()),
             program: Some(self.program.clone()),
-            args: words::parse(&all).map_err(Failed::usage)?,
+            args: words::parse(&all)?,
             inputs: Vec::new(),
             outputs: Vec::new(),
             state: None,
         };
         for (table, files) in self.inputs.iter().zip(self.files(test, changes)?) {
             let args = words::parse(&words::among::<InputArgs>(&of(table)));
-            let args: InputArgs = args.map_err(Failed::usage)?;
+            let line = Some(table.line);
+            let args: InputArgs = args.map_err(|failed| failed.in_table(line))?;
             job.inputs.push(Input {
+                line,
                 files,
                 args: args.files,
                 history: args.history,
@@ -122,7 +130,8 @@ impl JobFile {
         job.state = self.state(&job, test.is_some())?;
         for table in &self.outputs {
             let args = words::parse(&words::among::<OutputArgs>(&of(table)));
-            let output = self.output(table, args.map_err(Failed::usage)?, &job)?;
+            let args = args.map_err(|failed| failed.in_table(Some(table.line)))?;
+            let output = self.output(table, args, &job)?;
             job.outputs.push(output);
         }
         Ok(job)
@@ -132,7 +141,7 @@ impl JobFile {
     pub fn program_args(&self) -> Result<ProgramArgs, Failed> {
         let options = words::among::<ProgramArgs>(&words_of(&self.entries));
         let args: ProgramArgs =
-            words::parse(&options).map_err(|why| Failed::in_file(&self.path, why))?;
+            words::parse(&options).map_err(|failed| self.locate(&Changes::default(), failed))?;
         Ok(ProgramArgs { own: None, ..args })
     }
 
@@ -291,6 +300,7 @@ impl JobFile {
             );
         }
         Ok(Output {
+            line: table.line,
             message: table.name.clone(),
             file,
             format,
@@ -313,58 +323,6 @@ impl JobFile {
 
     pub(crate) fn folder(&self) -> &Path {
         self.path.parent().unwrap_or(Path::new(""))
-    }
-
-    /// Describes the job, and lets `check` examine it. If a setting of the file is wrong, the error has its line.
-    pub fn checked<T>(
-        &self,
-        changes: &Changes,
-        check: impl Fn(Job) -> Result<T, Failed>,
-    ) -> Result<T, Failed> {
-        let failed = match self.job(changes).and_then(&check) {
-            Err(failed) if failed.code == Code::Usage => failed,
-            result => return result,
-        };
-        let changes = Changes {
-            options: Vec::new(),
-            ..changes.clone()
-        };
-        let error_of = |file: &JobFile| file.job(&changes).and_then(&check).err();
-        let has_line = failed
-            .text
-            .starts_with(&format!("{}:", self.path.display()));
-        if has_line || error_of(self).as_ref() != Some(&failed) {
-            return Err(failed);
-        }
-        // The checks know nothing of lines, so find one without which the job is right, or at least has another error.
-        let lines = self.lines().into_iter().rev();
-        let errors = lines.map(|line| (line, error_of(&self.without(line))));
-        let causes = errors.filter(|(_, error)| error.as_ref() != Some(&failed));
-        match causes.min_by_key(|(_, error)| error.is_some()) {
-            Some((line, _)) => Err(at(&self.path, line, keys::respell(&failed.text))),
-            None => Err(failed),
-        }
-    }
-
-    /// The lines of all options, and those that start an output.
-    fn lines(&self) -> Vec<usize> {
-        let tables = self.inputs.iter().chain(&self.outputs);
-        let entries = (self.entries.iter())
-            .chain(tables.flat_map(|table| &table.entries))
-            .chain(self.tests.iter().flat_map(|test| &test.entries));
-        let outputs = self.outputs.iter().map(|output| output.line);
-        outputs.chain(entries.map(|entry| entry.line)).collect()
-    }
-
-    fn without(&self, line: usize) -> JobFile {
-        let mut file = self.clone();
-        file.outputs.retain(|output| output.line != line);
-        let tables = file.inputs.iter_mut().chain(&mut file.outputs);
-        let all = (tables.map(|table| &mut table.entries))
-            .chain(file.tests.iter_mut().map(|test| &mut test.entries))
-            .chain([&mut file.entries]);
-        all.for_each(|entries| entries.retain(|entry| entry.line != line));
-        file
     }
 }
 

@@ -181,36 +181,36 @@ impl FileArgs {
 
     fn value_options(&self) -> [ValueOption<'_>; 9] {
         [
-            ("--decimal-mark", &self.decimal_mark, |text| {
+            ("decimal-mark", &self.decimal_mark, |text| {
                 one_of(&MARKS, text).map(Setting::DecimalMark)
             }),
-            ("--symbol", &self.symbol, |text| {
+            ("symbol", &self.symbol, |text| {
                 Ok(Setting::Symbol(text.to_owned()))
             }),
-            ("--date-order", &self.date_order, |text| {
+            ("date-order", &self.date_order, |text| {
                 one_of(&ORDERS, text).map(Setting::DateOrder)
             }),
-            ("--date-format", &self.date_format, |text| {
+            ("date-format", &self.date_format, |text| {
                 let format = formats::is_valid(text).then(|| Setting::DateFormat(text.to_owned()));
                 format.ok_or_else(|| {
                     "a format such as `%Y-%m-%d %H:%M:%S %z`, without `%Z`".to_owned()
                 })
             }),
-            ("--time-unit", &self.time_unit, |text| {
+            ("time-unit", &self.time_unit, |text| {
                 one_of(&UNITS, text).map(Setting::UnitNanos)
             }),
-            ("--zone", &self.zone, |text| {
+            ("zone", &self.zone, |text| {
                 Zone::named(text).map(Setting::Zone)
             }),
-            ("--clock-change", &self.clock_change, |text| {
+            ("clock-change", &self.clock_change, |text| {
                 one_of(&CLOCK_CHANGES, text).map(Setting::ClockChange)
             }),
-            ("--utc-offset", &self.utc_offset, |text| {
+            ("utc-offset", &self.utc_offset, |text| {
                 times::offset(text)
                     .map(Setting::UtcOffsetSeconds)
                     .ok_or_else(|| "an offset such as `+01:00` (`--zone` takes a name)".to_owned())
             }),
-            ("--null", &self.null, |text| {
+            ("null", &self.null, |text| {
                 Ok(Setting::Null(text.to_owned()))
             }),
         ]
@@ -220,7 +220,9 @@ impl FileArgs {
     fn refuse_unusable(&self, programs: &[&Program]) -> Result<(), Failed> {
         if self.is_foreign() {
             if self.order == Some(Order::Time) && self.time_field.is_empty() {
-                return Err(Failed::usage("`--order time` needs `--time-field COLUMN`"));
+                return Err(
+                    Failed::usage("`--order time` needs `--time-field COLUMN`").about("order", "")
+                );
             }
             return Ok(());
         }
@@ -230,10 +232,7 @@ impl FileArgs {
             .any(|program| !Marks::of(program).open.is_empty())
         {
             usable.push("column");
-            usable.extend(
-                self.value_options()
-                    .map(|(option, ..)| words::name_of(option)),
-            );
+            usable.extend(self.value_options().map(|(option, ..)| option));
         }
         match words::of(self)
             .iter()
@@ -241,7 +240,7 @@ impl FileArgs {
         {
             Some(word) => Err(Failed::usage(format!(
                 "`{word}` is for other systems' files, so it needs `--as MESSAGE` or `--type-field COLUMN`"
-            ))),
+            )).about(words::name_of(word), "")),
             None => Ok(()),
         }
     }
@@ -249,41 +248,46 @@ impl FileArgs {
     /// The options, checked against the programs of a run.
     pub fn options_for(&self, programs: &[&Program]) -> Result<Options, Failed> {
         self.refuse_unusable(programs)?;
-        for (option, name) in [
-            ("--as", &self.message),
-            ("--malformed-as", &self.malformed_as),
-        ] {
+        for (option, name) in [("as", &self.message), ("malformed-as", &self.malformed_as)] {
             if let Some((name, program)) = name.as_ref().zip(programs.first()) {
-                find_message(program, name)
-                    .map_err(|why| Failed::usage(format!("`{option}`: {why}")))?;
+                find_message(program, name).map_err(|why| {
+                    Failed::usage(format!("`--{option}`: {why}")).about(option, name)
+                })?;
             }
         }
         let options = self.options()?;
-        let is_time =
-            |field: &&String| self.time_field.iter().any(|time| names::alike(time, field));
-        let settings = options
+        let is_time = |field: &String| self.time_field.iter().any(|time| names::alike(time, field));
+        let mut fields = Vec::new();
+        for (option, given, _) in self.value_options() {
+            let named = given.iter().filter_map(|text| super::by_field(text).0);
+            fields.extend(
+                named
+                    .filter(|field| !is_time(field))
+                    .map(|field| (option, field)),
+            );
+        }
+        let columns = options
             .fields
-            .settings
+            .columns
             .iter()
-            .filter_map(|(field, _)| field.as_ref());
-        let columns = options.fields.columns.iter().map(|(field, _)| field);
-        check_fields(
-            programs,
-            settings.filter(|field| !is_time(field)).chain(columns),
-        )?;
+            .map(|(field, _)| ("column", field));
+        let fields = fields.iter().map(|(option, field)| (*option, field));
+        check_fields(programs, fields.chain(columns))?;
         Ok(options)
     }
 
     pub fn options(&self) -> Result<Options, Failed> {
         let wrong = |option: &str, text: &str, expected: &str| {
-            Failed::usage(format!("`{option}`: expected {expected}, found `{text}`"))
+            Failed::usage(format!("`--{option}`: expected {expected}, found `{text}`"))
+                .about(option, text)
         };
         let field_of = |text: &String| super::by_field(text).0;
         let has_offset = |field| self.utc_offset.iter().any(|text| field_of(text) == field);
         if self.zone.iter().map(field_of).any(has_offset) {
             return Err(Failed::usage(
                 "`--zone` and `--utc-offset` apply to the same times; keep one of them",
-            ));
+            )
+            .about("utc-offset", ""));
         }
         let mut fields = FieldOptions::default();
         for (option, given, read) in self.value_options() {
@@ -291,14 +295,15 @@ impl FileArgs {
                 let (field, value) = super::by_field(text);
                 fields.settings.push((
                     field,
-                    read(&value).map_err(|expected| wrong(option, &value, &expected))?,
+                    read(&value)
+                        .map_err(|expected| wrong(option, &value, &expected).about(option, text))?,
                 ));
             }
         }
         for text in &self.column {
-            fields.columns.push(
-                super::assignment(text).map_err(|_| wrong("--column", text, "FIELD=COLUMN"))?,
-            );
+            fields
+                .columns
+                .push(super::assignment(text).map_err(|_| wrong("column", text, "FIELD=COLUMN"))?);
         }
         let encoding = self.encoding.as_deref().map(|name| {
             let labels = [name.to_owned(), name.replace('-', "")];
@@ -307,7 +312,7 @@ impl FileArgs {
                 .find_map(|label| Encoding::for_label_no_replacement(label.as_bytes()));
             known.ok_or_else(|| {
                 wrong(
-                    "--encoding",
+                    "encoding",
                     name,
                     "a name such as `windows-1250`, `macintosh` or `shift_jis`",
                 )
@@ -316,7 +321,7 @@ impl FileArgs {
         let delimiter = self.delimiter.as_deref().map(|text| match text.as_bytes() {
             [byte] if !b"\"\r\n".contains(byte) => Ok(*byte),
             _ => one_of(&DELIMITERS, text)
-                .map_err(|_| wrong("--delimiter", text, "one ASCII character, or `tab`")),
+                .map_err(|_| wrong("delimiter", text, "one ASCII character, or `tab`")),
         });
         Ok(Options {
             message: self.message.clone(),
@@ -348,20 +353,21 @@ impl FileArgs {
 }
 
 /// Refuses a name that is no field of these programs.
+/// Each name of a field comes with the option that has it.
 pub(super) fn check_fields<'n>(
     programs: &[&Program],
-    names: impl IntoIterator<Item = &'n String>,
+    names: impl IntoIterator<Item = (&'n str, &'n String)>,
 ) -> Result<(), Failed> {
     let known = std::cell::LazyCell::new(|| {
         Vec::from_iter(programs.iter().flat_map(|program| field_names(program)))
     });
-    let Some(unknown) = names.into_iter().find(|name| !known.contains(name)) else {
+    let Some((option, unknown)) = names.into_iter().find(|(_, name)| !known.contains(name)) else {
         return Ok(());
     };
     let hint = did_you_mean(unknown, known.iter().map(String::as_str));
     Err(Failed::usage(format!(
         "the program has no field `{unknown}`; if you have deleted the field, delete this entry too, and otherwise write the name of the program's field before `=`{hint}"
-    )))
+    )).about(option, &format!("{unknown}=")))
 }
 
 /// The error lists the choices.

@@ -102,7 +102,7 @@ pub fn limits(given: &[(String, String)]) -> Result<Limits, Failed> {
             .map_err(|_| format!("the limit `{name}`: `{text}` is not a whole number"));
         value
             .and_then(|value| limits.set(name, value))
-            .map_err(Failed::usage)?;
+            .map_err(|why| Failed::usage(why).about("limit", &format!("{name}=")))?;
     }
     Ok(limits)
 }

@@ -94,9 +94,10 @@ impl PrintArgs {
             let Ok(count @ ..=MAX_PLACES) = count.parse() else {
                 return Err(Failed::usage(format!(
                     "`--places`: expected a number from 0 to {MAX_PLACES}, found `{count}`"
-                )));
+                ))
+                .about("places", text));
             };
-            check_fields(programs, &field)?;
+            check_fields(programs, field.iter().map(|field| ("places", field)))?;
             places.push((field, count));
         }
         Ok(Looks {

@@ -1,6 +1,8 @@
 //! Options as words such as `--param=fee=3`: the form in which snapshots record them, and in which their sources are combined.
 
+use clap::error::ContextKind;
 use clap::{ArgAction, Args, Command};
+use pasc_console::exit::Failed;
 use serde::Serialize;
 use serde_json::Value;
 
@@ -46,7 +48,7 @@ fn with_name_in_files(option: clap::Arg) -> clap::Arg {
 }
 
 /// The inverse of [`of`]. A switch can also be turned off, as in `--as-service=false`. The error is one sentence.
-pub fn parse<T: Args>(words: &[String]) -> Result<T, String> {
+pub fn parse<T: Args>(words: &[String]) -> Result<T, Failed> {
     let command = command::<T>();
     let turns_off = |word: &String| {
         let option = find(&command, name_of(word));
@@ -58,7 +60,13 @@ pub fn parse<T: Args>(words: &[String]) -> Result<T, String> {
     parsed.map_err(|error| {
         let text = error.to_string();
         let lines = text.trim_start_matches("error: ").lines();
-        Vec::from_iter(lines.take_while(|line| !line.is_empty()).map(str::trim)).join(" ")
+        let lines = lines.take_while(|line| !line.is_empty()).map(str::trim);
+        let part = |kind| error.get(kind).map(ToString::to_string).unwrap_or_default();
+        // clap gives the option with the name of its value.
+        let option = part(ContextKind::InvalidArg);
+        let option = name_of(option.split(' ').next().unwrap_or_default());
+        Failed::usage(Vec::from_iter(lines).join(" "))
+            .about(option, &part(ContextKind::InvalidValue))
     })
 }
 

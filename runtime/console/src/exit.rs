@@ -43,15 +43,39 @@ pub struct Failed {
     pub text: String,
     /// See [`is_from_system`].
     is_from_system: bool,
+    /// What is wrong in the description of a job, so that its file can name the line.
+    pub blame: Option<Box<Blame>>,
+}
+
+/// A setting of a job, one of its tables, or a setting in that table.
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
+pub struct Blame {
+    /// The line that starts the table.
+    pub table: Option<usize>,
+    /// The name of the option, and the start of its value.
+    pub setting: Option<(String, String)>,
 }
 
 impl Failed {
+    /// Blames the option whose value starts in this way.
+    pub fn about(mut self, option: &str, value: &str) -> Failed {
+        self.blame.get_or_insert_default().setting = Some((option.to_owned(), value.to_owned()));
+        self
+    }
+
+    /// Blames the table that starts in this line.
+    pub fn in_table(mut self, line: Option<usize>) -> Failed {
+        self.blame.get_or_insert_default().table = line;
+        self
+    }
+
     /// A failure with any code.
     pub fn new(code: Code, text: impl Into<String>) -> Failed {
         Failed {
             code,
             text: text.into(),
             is_from_system: false,
+            blame: None,
         }
     }
 

@@ -175,3 +175,17 @@ fn a_new_project_is_a_job() {
         assert!(!project.must("test --accept").err.contains("saved"));
     }
 }
+
+#[test]
+fn an_error_names_the_line_of_the_setting_that_counts() {
+    let desk = Desk::sums("blame");
+    let input = |name: &str, more: &str| {
+        format!("[input.{name}]\nfile = 'pay.csv'\nas = 'Pay'\norder = 'time'\n{more}")
+    };
+    desk.set(&(input("a", "time-field = 'at'\n") + &input("b", "")));
+    desk.fails("run", 2, &["pasc.toml:10: `order = \"time\"` needs"]);
+    desk.set(&format!("limit = {{ outputs = 'x' }}\n{INPUT}"));
+    desk.fails("run --limit instructions=9000", 2, &["pasc.toml:2: "]);
+    desk.fails("run --limit outputs=y", 2, &["error: the limit `outputs`"]);
+    desk.must("run --limit outputs=9");
+}

@@ -111,7 +111,7 @@ impl Request {
         let Some(file) = JobFile::read(path)? else {
             return Err(no_job(&format!("{} is a cluster file", path.display())));
         };
-        let mut job = file.checked(&changes, Ok)?;
+        let mut job = file.job(&changes)?;
         let given = &args.options;
         if given.output.is_some() || given.print.checksums || !given.recorded.only.is_empty() {
             job.outputs.clear();
@@ -142,12 +142,8 @@ impl Request {
         mode: ModeName,
         hash_key: Option<[u64; 2]>,
     ) -> Result<Plan, Failed> {
-        let plan = |job: &Job| Plan::new(job, programs, mode, hash_key);
-        plan(&self.job).map_err(|failed| match &self.origin {
-            Some((file, changes)) => file
-                .checked(changes, |job| plan(&job))
-                .err()
-                .unwrap_or(failed),
+        Plan::new(&self.job, programs, mode, hash_key).map_err(|failed| match &self.origin {
+            Some((file, changes)) => file.locate(changes, failed),
             None => failed,
         })
     }

@@ -74,8 +74,12 @@ pub(super) fn job(
 }
 
 fn parse(options: &[String], expected: &Path) -> Result<RecordedArgs, Failed> {
-    words::parse(options)
-        .map_err(|why| Failed::file(expected.display(), format!("its options are wrong: {why}")))
+    words::parse(options).map_err(|why| {
+        Failed::file(
+            expected.display(),
+            format!("its options are wrong: {}", why.text),
+        )
+    })
 }
 
 /// The options among these that say how to read a file.
