@@ -1,8 +1,9 @@
 //! One entry of `allow`: a cause of doubt, everywhere or only in one file or line.
 
+use pasc_console::links::resolved;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::near::did_you_mean;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 #[derive(Clone)]
 pub(crate) struct Allowance {
@@ -29,6 +30,12 @@ fn reach(cause: Cause) -> Reach {
     }
 }
 
+/// `FILE` for `FILE:LINE`.
+fn without_line(place: &str) -> Option<&str> {
+    let (file, line) = place.rsplit_once(':')?;
+    line.parse::<u64>().ok().map(|_| file)
+}
+
 impl Allowance {
     /// Reads `CAUSE`, `CAUSE:FILE` or `CAUSE:FILE:LINE`.
     pub(crate) fn parse(text: &str) -> Result<Allowance, String> {
@@ -43,12 +50,11 @@ impl Allowance {
                 did_you_mean(name, names())
             ));
         };
-        let line = place.and_then(|place| place.rsplit_once(':')?.1.parse::<u64>().ok());
         match reach(cause) {
             Reach::Run if place.is_some() => {
                 Err(format!("`{name}` can be allowed only for the whole run"))
             }
-            Reach::File if line.is_some() => Err(format!(
+            Reach::File if place.and_then(without_line).is_some() => Err(format!(
                 "`{name}` can be allowed for a file, but not for one line"
             )),
             _ => Ok(Allowance {
@@ -58,18 +64,30 @@ impl Allowance {
         }
     }
 
-    /// A file can be named as messages do, or relative to the job's folder.
-    pub(crate) fn covers(&self, doubt: &Doubt, folder: &Path) -> bool {
-        let starts_with = |place: &str| {
+    pub(crate) fn covers(&self, doubt: &Doubt) -> bool {
+        let is_there = |place: &str| {
             doubt
                 .text
                 .strip_prefix(place)
                 .is_some_and(|rest| rest.starts_with([':', ' ']))
         };
-        let is_there = |place: &String| {
-            starts_with(place) || starts_with(&folder.join(place).to_string_lossy())
-        };
-        self.cause == doubt.cause && self.place.as_ref().is_none_or(is_there)
+        self.cause == doubt.cause && self.place.as_deref().is_none_or(is_there)
+    }
+
+    /// The same with the name by which the run knows the file, because a path has many spellings.
+    pub(crate) fn respelt<'f>(
+        &self,
+        folder: &Path,
+        mut files: impl Iterator<Item = &'f PathBuf>,
+    ) -> Option<Allowance> {
+        let place = self.place.as_deref()?;
+        let name = without_line(place).unwrap_or(place);
+        let named = [Path::new(name), &folder.join(name)].map(resolved);
+        let file = files.find(|file| named.contains(&resolved(file)))?;
+        Some(Allowance {
+            cause: self.cause,
+            place: Some(format!("{}{}", file.display(), &place[name.len()..])),
+        })
     }
 
     /// How to allow this doubt in fewer places, if that is possible.

@@ -7,7 +7,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::doubt::{Cause, Doubt};
 use std::collections::BTreeMap;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 /// Further doubts with the same cause are only counted.
 const MAX_SHOWN: u64 = 10;
@@ -16,16 +16,23 @@ const MAX_SHOWN: u64 = 10;
 #[derive(Clone, Default)]
 pub struct Policy {
     allowed: Vec<Allowance>,
-    /// That of the job file, if there is one. Advice then names keys instead of options.
-    folder: Option<PathBuf>,
+    /// Advice then names keys instead of options.
+    has_job_file: bool,
+    /// The command that saves an option for the test that is running.
+    pub recording: Option<String>,
 }
 
 impl Policy {
     pub(crate) fn of(job: &Job) -> Policy {
-        Policy {
-            folder: job.file.as_ref().map(|file| file.with_file_name("")),
-            ..Policy::allowing(&job.args.recorded.doubts)
+        let mut policy = Policy::allowing(&job.args.recorded.doubts);
+        let folder = job.file.as_deref().and_then(Path::parent);
+        for it in &mut policy.allowed {
+            if let Some(exact) = it.respelt(folder.unwrap_or(Path::new("")), job.files()) {
+                *it = exact;
+            }
         }
+        policy.has_job_file = job.file.is_some();
+        policy
     }
 
     pub fn allowing(args: &DoubtArgs) -> Policy {
@@ -33,7 +40,7 @@ impl Policy {
         let entries = args.allow.iter().map(String::as_str).chain(malformed);
         Policy {
             allowed: entries.flat_map(Allowance::parse).collect(),
-            folder: None,
+            ..Policy::default()
         }
     }
 
@@ -47,8 +54,7 @@ impl Policy {
     }
 
     pub fn allows(&self, doubt: &Doubt) -> bool {
-        let folder = self.folder.as_deref().unwrap_or(Path::new(""));
-        self.allowed.iter().any(|it| it.covers(doubt, folder))
+        self.allowed.iter().any(|it| it.covers(doubt))
     }
 
     pub fn allows_everywhere(&self, cause: Cause) -> bool {
@@ -68,12 +74,18 @@ impl Policy {
         }
         let Doubt { cause, text } = doubt;
         let offer = format!("`--allow {}` {}", cause.name(), cause.effect());
-        let text = format!("{text}\n   = {offer}{}", Allowance::narrower(*cause));
+        let mut text = format!("{text}\n   = {offer}{}", Allowance::narrower(*cause));
+        if let Some(command) = &self.recording {
+            text += &format!(
+                "\n   = to save it for this test: `{command} --allow {}`",
+                cause.name()
+            );
+        }
         Err(Failed::new(code_of(*cause), text))
     }
 
     pub(crate) fn respell(&self, message: String) -> String {
-        if self.folder.is_some() {
+        if self.has_job_file {
             crate::file::keys::respell(&message)
         } else {
             message

@@ -11,6 +11,7 @@ use pasc_host::files::{Access, File, FileSystem, Rights};
 use pasc_host::guard::Damaged;
 use pasc_host::sides::{on_second_core, twice};
 use pasc_traces::inputs;
+use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
@@ -138,7 +139,7 @@ impl Draft {
     ) -> Result<T, Failed> {
         let read_back = |draft: &mut Draft| {
             draft.check_name()?;
-            draft.set_rights(Rights::Within(&inputs::all()))?;
+            draft.set_rights(Rights::Within(&guards_of_inputs(&draft.names[0].place)))?;
             draft.file.sync_all()?;
             let file = &mut draft.file;
             on_second_core(|| file.rewind().and_then(|()| read(file)))
@@ -249,4 +250,16 @@ fn real_disk() -> io::Result<Disk> {
 #[cfg(not(unix))]
 fn real_disk() -> io::Result<Disk> {
     Err(ErrorKind::Unsupported.into())
+}
+
+/// The inputs, and the folders above them that do not also hold this file.
+fn guards_of_inputs(file: &Path) -> Vec<PathBuf> {
+    let own = Path::new(".")
+        .join(file.with_file_name(""))
+        .canonicalize()
+        .unwrap_or_default();
+    let inputs = inputs::all();
+    let above = inputs.iter().flat_map(|input| input.ancestors());
+    let guards = BTreeSet::from_iter(above.filter(|path| !own.starts_with(path)));
+    guards.into_iter().map(Path::to_owned).collect()
 }

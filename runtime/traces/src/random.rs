@@ -3,12 +3,23 @@
 //! Values are small and repeat, so that handlers see the same key again, and include the smallest and
 //! largest integers.
 
+use crate::json::is_date;
+use pasc_vm::program::decimal::{PLACES, is_decimal};
 pub use pasc_vm::seeded::SplitMix64 as Random;
 use pasc_vm::types::{Field, Type, TypeId, TypeTable};
 use pasc_vm::{Float, Value};
 
 /// The most elements of a generated container.
 const MAX_ELEMENTS: u64 = 4;
+/// The ends of months and years, and a leap day.
+const DATES: [[i64; 3]; 6] = [
+    [2031, 12, 31],
+    [2032, 1, 1],
+    [2032, 1, 15],
+    [2032, 1, 31],
+    [2032, 2, 29],
+    [2032, 3, 1],
+];
 
 /// Makes values of the types of one program.
 pub struct Values<'p> {
@@ -29,6 +40,10 @@ impl Values<'_> {
     fn value(&self, ty: TypeId, most: u64, random: &mut Random) -> Value {
         let less = most.saturating_sub(1);
         match self.types.get(ty) {
+            Some(record) if is_one_value(self.types, record) => {
+                let whole = random.below(200).cast_signed() - 50;
+                one_value(self.types, record, whole, random)
+            }
             Some(Type::Int) => Value::Int(int(random)),
             Some(Type::Float) => Value::Float(float(random)),
             Some(Type::Bool) => Value::Bool(random.below(2) == 1),
@@ -85,6 +100,23 @@ impl Values<'_> {
         let value = |ty: &TypeId| self.value(*ty, most, random);
         types.iter().map(value).collect()
     }
+}
+
+/// Whether a record is a `Decimal` or a `Date`, whose fields cannot be chosen one by one.
+pub fn is_one_value(types: &TypeTable, record: &Type) -> bool {
+    is_decimal(types, record) || is_date(types, record)
+}
+
+/// A decimal near `whole`, or a date that exists.
+pub fn one_value(types: &TypeTable, record: &Type, whole: i64, random: &mut Random) -> Value {
+    let fields = if is_decimal(types, record) {
+        let whole = whole % 10_i64.pow(PLACES);
+        let cents = random.pick(&[0, 0, 1, 25, 50, 99]) * if whole < 0 { -1 } else { 1 };
+        vec![whole, cents * 10_i64.pow(PLACES - 2)]
+    } else {
+        random.pick(&DATES).to_vec()
+    };
+    Value::Record(fields.into_iter().map(Value::Int).collect())
 }
 
 fn text(random: &mut Random) -> String {

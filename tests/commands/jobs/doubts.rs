@@ -292,6 +292,10 @@ fn a_doubt_can_be_allowed_for_one_file_or_line() {
             );
         }
         desk.must(&format!("run --allow {cause}:a.csv,{cause}:b.csv:3"));
+        let folder = desk.0.display();
+        desk.must(&format!(
+            "run --allow {cause}:./a.csv,{cause}:{folder}/b.csv:3"
+        ));
     }
     desk.fails("run --allow totals-row:a.csv:3", 2, &["not for one line"]);
     desk.fails("run --allow no-time:a.csv", 2, &["the whole run"]);

@@ -427,3 +427,73 @@ fn a_new_project_holds_no_value_of_its_sample() {
         );
     }
 }
+
+#[test]
+fn an_empty_pipe_replaces_no_result() {
+    let job = "[input.pay]\nfile = '-'\n[output.Total]\nfile = 'totals.csv'\n";
+    let desk = Desk::job("empty_pipe", SUMS, job);
+    desk.write("totals.csv", TOTALS);
+    let ran = desk.shell("false | $PASC run");
+    assert_eq!(ran.code, 1, "{}", ran.err);
+    assert_eq!(desk.text("totals.csv"), TOTALS);
+    assert_eq!(desk.shell("$PASC run </dev/null").code, 0);
+}
+
+#[test]
+fn a_private_folder_of_inputs_makes_only_the_results_outside_it_private() {
+    let desk = Desk::sums("private_folder");
+    let rights = |steps: &str| {
+        desk.shell(&format!(
+            "umask 022; {steps}; stat -c %a totals.csv; rm totals.csv"
+        ))
+        .out
+    };
+    assert_has(&rights("chmod 700 .; $PASC run"), "644");
+    let hidden = "mkdir -m 700 own; mv pay.csv own; $PASC run --trace own/pay.csv";
+    assert_has(&rights(hidden), "600");
+}
+
+#[test]
+fn the_name_in_a_footer_stays_out_of_a_new_project() {
+    let desk = Desk::new("job_footer_name", "");
+    desk.write(
+        "b.csv",
+        "day,amount\n2030-01-01,5.5\n2030-01-02,6.25\n2030-01-03,1.25\nTotal for Ann Smith,13.00\n",
+    );
+    desk.must("new books --sample b.csv");
+    assert_has(&desk.text("books/pasc.toml"), "footer = \"Total \"");
+    assert_eq!(desk.shell("grep -r Ann books").out, "");
+}
+
+#[test]
+fn explored_decimals_and_dates_exist() {
+    let program = "use std.date\nuse std.decimal\nmessage Row { day: Date, amount: Decimal }\nstate { last: Decimal = 0 }\n\
+                   on Row(m) { last = m.amount / 2; reply m }\ninvariant \"any\" { last == last }\n";
+    let desk = Desk::new("job_explored_values", program);
+    desk.must("explore main.pasc");
+    desk.must("trace generate main.pasc made.jsonl");
+    desk.must("run main.pasc --trace made.jsonl");
+}
+
+#[test]
+fn a_test_of_an_earlier_release_says_how_it_passes_again() {
+    let desk = Desk::new("job_earlier_test", FEES);
+    desk.write("trace.jsonl", pay("1s", 5) + &pay("1m", 7));
+    let save = "run main.pasc --trace trace.jsonl --expect expected.jsonl --accept";
+    desk.must(&format!("{save} --timers trace --allow undelivered"));
+    let saved = desk.text("expected.jsonl");
+    let lines = saved.split_once('\n').unwrap().1;
+    desk.write(
+        "expected.jsonl",
+        format!("{{\"format\": 3, \"options\": []}}\n{lines}"),
+    );
+    desk.fails("test", 1, &["with `--timers trace`"]);
+    desk.write(
+        "expected.jsonl",
+        saved.replace("\"--allow=undelivered\"", "\"--seed=0\""),
+    );
+    let advice = format!("{save} --allow undelivered");
+    desk.fails("test", 1, &[&format!("`pasc {advice}`")]);
+    desk.must(&advice);
+    desk.must("test");
+}

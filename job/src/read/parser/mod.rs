@@ -144,7 +144,7 @@ struct PresentFile {
     tally: SharedTally,
     /// The records of the earlier files.
     records_before: u64,
-    /// An empty trace on stdin or in `/dev/null` is the usual way to run without inputs.
+    /// `/dev/null` is the way to run without inputs. An empty pipe may come from a command that has failed.
     may_be_empty: bool,
     has_wrong_checksum: bool,
     has_ended: bool,
@@ -216,8 +216,7 @@ impl<'p> Parser<'p> {
             index: self.present.index + usize::from(self.source.is_some()),
             tally,
             records_before: self.records,
-            may_be_empty: !self.files.options.is_foreign()
-                && matches!(path.to_str(), Some("-" | "/dev/null")),
+            may_be_empty: !self.files.options.is_foreign() && is_null_device(&path),
             ..PresentFile::default()
         };
         if self.files.takes_digests {
@@ -447,4 +446,15 @@ impl<'p> Parser<'p> {
         let is_for = |whose: &Whose| frame.is_some_and(|frame| frame.destination == whose.own);
         self.processes.iter().position(is_for).unwrap_or(0)
     }
+}
+
+fn is_null_device(path: &Path) -> bool {
+    let is_stdin = path.as_os_str() == "-";
+    let path = if is_stdin {
+        Path::new("/dev/stdin")
+    } else {
+        path
+    };
+    path.canonicalize()
+        .is_ok_and(|found| found == Path::new("/dev/null"))
 }

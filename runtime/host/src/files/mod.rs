@@ -32,7 +32,7 @@ pub enum Rights<'a> {
     Like(&'a Path),
     /// The same, unless that would let everybody in.
     PrivateLike(&'a Path),
-    /// Those who may use any new file, if they can read all these files.
+    /// Those who may use any new file, if they can read all these files and enter all these folders.
     Within(&'a [PathBuf]),
 }
 

@@ -13,6 +13,7 @@ use std::sync::LazyLock;
 const OWNER: u32 = 0o600;
 const GROUP: u32 = 0o070;
 const OTHERS: u32 = 0o007;
+const SEARCH: u32 = 0o011;
 const READ: u32 = 0o444;
 const STICKY: u32 = 0o1000;
 
@@ -66,10 +67,11 @@ fn copy(file: &File, model: &Path) -> io::Result<u32> {
 fn within(file: &File, inputs: &[PathBuf]) -> io::Result<u32> {
     let (mut mode, group) = (*USUAL_MODE, file.metadata()?.gid());
     for path in inputs {
+        let needed = if path.is_dir() { SEARCH } else { READ };
         match path.metadata() {
-            Ok(input) if input.mode() & READ == READ => continue,
+            Ok(input) if input.mode() & needed == needed => continue,
             Ok(input)
-                if input.mode() & READ & GROUP != 0
+                if input.mode() & needed & GROUP != 0
                     && input.gid() == group
                     && !system::has_list(path) =>
             {

@@ -63,7 +63,7 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
     use super::*;
     use crate::convert::{Context, Origin};
-    use crate::random::Random;
+    use pasc_vm::seeded::SplitMix64 as Random;
     use pasc_vm::types::TypeTable;
     use serde::de::DeserializeSeed;
 

@@ -185,7 +185,7 @@ impl Natural {
 #[cfg(test)]
 mod tests {
     use super::is_nearest;
-    use crate::random::Random;
+    use pasc_vm::seeded::SplitMix64 as Random;
 
     #[track_caller]
     fn assert_only_the_nearest_passes(text: &str) {

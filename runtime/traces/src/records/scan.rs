@@ -244,9 +244,9 @@ fn escape_length(bytes: &[u8]) -> Option<usize> {
 
 #[cfg(test)]
 mod tests {
-    use crate::random::Random;
     use crate::records::fields::{Fields, Parts};
     use crate::records::members::{Member, Members};
+    use pasc_vm::seeded::SplitMix64 as Random;
 
     /// Compares with serde_json, and returns whether both accept the text.
     #[track_caller]

@@ -114,9 +114,9 @@ impl Short {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::random::Random;
     use crate::spelling::Spelling;
     use crate::spelling::numbers::Number;
+    use pasc_vm::seeded::SplitMix64 as Random;
 
     #[test]
     fn it_agrees_with_the_general_reader() {

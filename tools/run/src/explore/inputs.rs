@@ -5,7 +5,7 @@ use super::search::Scope;
 use super::trial::{Effect, Message, Trial};
 use crate::coverage::own_files;
 use pasc_job::machine::Subject;
-use pasc_traces::random::{Random, Values};
+use pasc_traces::random::{Random, Values, is_one_value, one_value};
 use pasc_vm::Value;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;
 use pasc_vm::instructions::OperandValue;
@@ -289,7 +289,9 @@ impl<'p> Inputs<'p> {
     fn change(&mut self, ty: TypeId, name: &str, value: &mut Value, context: &Context) {
         let types = self.types;
         match (types.get(ty), value) {
-            (_, Value::Record(parts)) if !parts.is_empty() && self.chance(70) => {
+            (Some(record), Value::Record(parts))
+                if !parts.is_empty() && !is_one_value(types, record) && self.chance(70) =>
+            {
                 let index = self.random.below(parts.len() as u64) as usize;
                 let field = &types.fields(ty)[index];
                 self.change(field.ty, &field.name, &mut parts[index], context);
@@ -393,6 +395,13 @@ impl<'p> Inputs<'p> {
         let element =
             |it: &mut Self, ty: &TypeId| it.value(*ty, field, most.saturating_sub(1), context);
         match types.get(ty) {
+            Some(record) if is_one_value(types, record) => {
+                let whole = types.fields(ty)[0].ty;
+                let Value::Int(whole) = self.value(whole, field, most, context) else {
+                    unreachable!("both types start with an int");
+                };
+                one_value(types, record, whole, &mut self.random)
+            }
             Some(Type::Record { fields, .. }) => Value::Record(
                 fields
                     .iter()

@@ -51,6 +51,8 @@ fn content<'s>(schedule: &'s Schedule) -> Content<'s> {
 }
 
 pub(super) trait PresentInput {
+    /// Whether it is a timer or a message to `self` that an exact replay of the trace would not have.
+    fn is_added(&self) -> bool;
     /// The handlers that could take the input.
     fn handler_kind(&self) -> Option<HandlerKind>;
     /// The type of the message, or the timer with its key.
@@ -68,6 +70,13 @@ pub(super) trait PresentInput {
 }
 
 impl PresentInput for Schedule<'_> {
+    fn is_added(&self) -> bool {
+        !self.input.is_record
+            && self.plan.timers.is_none()
+            && !self.plan.reading.is_foreign()
+            && matches!(content(self), Content::Timer(..) | Content::Message(..))
+    }
+
     fn handler_kind(&self) -> Option<HandlerKind> {
         match content(self) {
             Content::End => self.whose().program.end_message().map(HandlerKind::Message),

@@ -52,6 +52,7 @@ pub(super) struct Snapshot<'a> {
     other_options: Option<String>,
     /// Each side's line of an event, which waits for its first effect.
     event: Option<[String; 2]>,
+    has_added_inputs: bool,
 }
 
 /// How a comparison has ended, unless it has failed.
@@ -78,6 +79,7 @@ impl<'a> Snapshot<'a> {
             new: None,
             other_options: None,
             event: None,
+            has_added_inputs: false,
         };
         if settings.transcript.is_some() {
             return Ok(snapshot);
@@ -176,6 +178,7 @@ impl<'a> Snapshot<'a> {
 
     /// Takes the input that is about to run.
     pub(super) fn input(&mut self, world: &mut World) -> Result<(), Failed> {
+        self.has_added_inputs |= world.schedule().is_added();
         if !self.is_exact() {
             return Ok(());
         }
@@ -402,6 +405,9 @@ impl<'a> Snapshot<'a> {
                     self.command("--changes", &path)
                 )
             }));
+            if self.has_added_inputs {
+                lines += "  the run has fired timers or handled messages to `self`; with `--timers trace`, it replays only the trace's lines\n";
+            }
         }
         lines
     }

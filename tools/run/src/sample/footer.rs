@@ -28,19 +28,23 @@ impl Rows {
 
     /// The footer for a line that does not fit the table, unless it could be a row that is damaged or cut off.
     pub(super) fn remark(&self, row: &str, line: u64) -> Option<String> {
-        let words = leading_words(row)?;
-        let is_total = words
-            .split(is_padding)
+        let word = first_word(row)?;
+        let start = row.trim_start_matches(is_padding);
+        let label = start
+            .split(|char: char| !char.is_alphabetic() && char != ' ')
+            .next()?;
+        let is_total = label
+            .split(' ')
             .any(|word| word.eq_ignore_ascii_case("total"));
         let is_apart = line > self.next_line || !self.has_word_first || is_total;
-        (self.next_line > 0 && is_apart).then(|| words.to_owned())
+        (self.next_line > 0 && is_apart).then(|| word.to_owned())
     }
 
     /// The footer that leaves out the last row: its label, or else its empty cells.
     pub(super) fn totals(&self) -> Option<String> {
         let rest = self.last.trim_start_matches(is_padding);
         let empty_cells = self.last.strip_suffix(rest)?;
-        let start = leading_words(&self.last).unwrap_or(empty_cells);
+        let start = first_word(&self.last).unwrap_or(empty_cells);
         start
             .contains(|char| char != '"' && char != ' ')
             .then(|| start.to_owned())
@@ -51,14 +55,14 @@ fn is_padding(char: char) -> bool {
     ",;|\t\" ".contains(char)
 }
 
-/// It stops before any number, so that it also fits the next file. The end of the cell tells `Total;` from `Total Energies`.
-fn leading_words(row: &str) -> Option<&str> {
+/// Only the first word, so that it also fits the next file, and no name reaches the job file. What follows it tells `Total;` from `Total Energies`.
+fn first_word(row: &str) -> Option<&str> {
     let start = row.trim_start_matches(is_padding);
-    let rest = start.trim_start_matches(|char: char| char.is_alphabetic() || char == ' ');
+    let rest = start.trim_start_matches(char::is_alphabetic);
     let words = start.strip_suffix(rest).filter(|words| !words.is_empty())?;
     Some(if rest.starts_with(is_padding) {
         &start[..=words.len()]
     } else {
-        words.trim_end()
+        words
     })
 }

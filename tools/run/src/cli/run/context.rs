@@ -8,12 +8,14 @@ use crate::coverage::Coverage;
 use crate::load;
 use crate::run::{Snapshots, Tools, When, run_watched};
 use pasc_console::exit::{Code, Failed};
-use pasc_console::report::{record, say};
+use pasc_console::report::{quoted, record, say};
 use pasc_console::review::Review;
 use pasc_job::machine::Subject;
+use pasc_job::resume::Start;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
 use std::cell::RefCell;
+use std::path::Path;
 
 /// What a run gets from its caller, besides the arguments.
 pub(super) struct Context<'a> {
@@ -105,6 +107,14 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
             && !args.coverage.is_wanted(),
     };
     let mut plans = plan::both(both, mode, question.as_ref())?;
+    if let (Some(_), None, Some(expected)) = (&context.command, &job.file, expect) {
+        let files: [&Path; 3] = [&processes[0].1, &job.inputs[0].files[0], expected];
+        let [program, trace, expected] = files.map(|file| quoted(&file.to_string_lossy()));
+        let command = format!("pasc run {program} --trace {trace} --expect {expected} --accept");
+        plans
+            .iter_mut()
+            .for_each(|plan| plan.policy.recording = Some(command.clone()));
+    }
     let start = plan::resume(both, &mut plans, context.node)?;
     let subjects = &plans[0].subjects;
     let unoptimised = unoptimised_builds(request, subjects, context.effort)?;
@@ -150,6 +160,20 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
             args.coverage.report(&own.borrow())?;
         }
     }
+    drop(builds);
+    if matches!(code, Ok(Code::Found))
+        && !context.review.may_accept()
+        && may_expect_released_layout(request, subjects, context.effort)
+    {
+        say(
+            "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
+        );
+        plans
+            .iter_mut()
+            .flat_map(|plan| &mut plan.subjects)
+            .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
+        return run_watched(&plans, Start::default(), &unpaired);
+    }
     code
 }
 
@@ -172,4 +196,22 @@ fn unoptimised_builds(
         Effort::Unbounded => compile(),
         Effort::Bounded => record(false, compile).0.or(Ok(Vec::new())),
     }
+}
+
+/// Loose files that were saved before 0.1.1 must keep passing. The trace has to be read twice for that.
+fn may_expect_released_layout(request: &Request, subjects: &[Subject], effort: Effort) -> bool {
+    let args = &request.args;
+    let measures =
+        |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
+    let checks_more = args.compare && effort == Effort::Unbounded
+        || request.job.args.recorded.check
+        || args.from.is_some()
+        || !args.flip.is_empty();
+    let is_loose = |file: &Path| {
+        file.is_file() && recorded::header(file).is_ok_and(|header| !header.is_exact())
+    };
+    args.expect.as_deref().is_some_and(is_loose)
+        && request.job.files().all(|trace| trace.is_file())
+        && !checks_more
+        && subjects.iter().any(measures)
 }
