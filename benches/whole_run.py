@@ -20,7 +20,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parent.parent
 PASC = os.environ.get("PASC", str(ROOT / "target/release/pasc"))
 RECORDS = 2000
-EVENTS = ["--as", "Pay", "--time-field", "time"]
+EVENTS = ["--as", "Pay", "--time-field", "time", "--allow", "pending-timer"]
 # Each with its file, and the options of `pasc run`.
 WORKLOADS = {
     "trace": ("trace.jsonl", ["--state", "--param", "bonus=3"]),

@@ -75,7 +75,16 @@ fn the_search_and_a_generated_trace_reach_every_line() {
             text(&folder.join("t.jsonl")),
         );
         assert_eq!(
-            pasc(&["trace", "generate", &program, &trace, "--count", "500"]).code,
+            pasc(&[
+                "trace",
+                "generate",
+                &program,
+                &trace,
+                "--count",
+                "500",
+                "--replace"
+            ])
+            .code,
             0
         );
         let replayed = pasc(&[

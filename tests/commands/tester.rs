@@ -148,7 +148,7 @@ fn a_timer_that_sets_itself_again_without_end_fails_its_test() {
     let ran = pasc(&["test", &program, "--mode", "plain"]);
     assert_eq!(ran.code, 1, "{}", ran.err);
     assert!(ran.err.contains("endless.pasc:7\n"), "{}", ran.err);
-    let said = "100000 timers have fired and more are due";
+    let said = "1000000 timers have fired and more are due";
     assert!(ran.err.contains(said), "{}", ran.err);
 }
 

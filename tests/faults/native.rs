@@ -98,7 +98,7 @@ fn what_is_no_fault_of_this_level_is_refused_with_a_reason() {
     ] {
         refused(&pasc_at(PROGRAM, &trace, &options), 2, says);
     }
-    let empty = crate::common::file(&folder("native_empty"), "empty.jsonl", "");
+    let empty = crate::common::file(&folder("native_empty"), "empty.jsonl", "\n");
     let ran = pasc_at(PROGRAM, &empty, &[]);
     refused(&ran, REFUSED, "the trace has no inputs");
     refused(

@@ -66,7 +66,12 @@ fn count_detected_flips(name: &str, format: &str, needle: &str) -> usize {
             is_hit = flip(child, " rw-p ", needle.as_bytes(), copy)
         });
         let said = String::from_utf8_lossy(&output.stderr);
-        assert!(right.starts_with(&output.stdout), "copy {copy}: {said}");
+        let failure = pasc_traces::FAILURE_LINE.as_bytes();
+        let printed = output
+            .stdout
+            .strip_suffix(failure)
+            .unwrap_or(&output.stdout);
+        assert!(right.starts_with(printed), "copy {copy}: {said}");
         match output.status.code() {
             Some(4) => detected += 1,
             code => assert!(

@@ -19,7 +19,7 @@ fn campaign(mode: &str, seed: u64) -> (i32, Value) {
         String::from_iter(rows)
     );
     let line = format!(
-        "{INJECT} --mode {mode} --only operands --samples 800 --seed {seed} --report - -- --as Pay --time-field time --time-unit s --skip-malformed --state"
+        "{INJECT} --mode {mode} --only operands --samples 800 --seed {seed} --report - -- --as Pay --time-field time --time-unit s --skip-malformed --allow pending-timer --state"
     );
     let ran = pasc_with_input(&Vec::from_iter(line.split(' ')), csv.as_bytes());
     (ran.code, serde_json::from_str(&ran.out).expect(&ran.err))

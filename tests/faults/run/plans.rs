@@ -87,7 +87,7 @@ fn a_damaged_plan_of_a_table_ends_the_run() {
 fn a_damaged_key_that_was_learned_ends_the_run() {
     // The flip turns the key of the first record into that of the next one.
     let input = Input {
-        options: &[],
+        options: &["--allow=absent-key"],
         first: format!(r#"{{"amount": 1, "at": "{TIME}", "LIMIT": 1}}"#) + "\n",
         next: format!(r#"{{"amount": 322, "at": "{TIME}", "LIMIU": 1}}"#) + "\n",
     };

@@ -122,7 +122,7 @@ mod system {
     fn read(path: &Path, name: &str) -> io::Result<Option<Vec<u8>>> {
         let mut list = vec![0; MAX_BYTES];
         match getxattr(path, name, &mut list[..]) {
-            Err(Errno::NODATA | Errno::NOTSUP) => Ok(None),
+            Err(Errno::NODATA | Errno::NOTSUP | Errno::NOSYS) => Ok(None),
             length => Ok(Some(list[..length?].to_vec())),
         }
     }
