@@ -316,6 +316,7 @@ fn replays(cluster: &str, name: &str, options: &[&str]) {
             &record,
             "--record-outputs",
             &sent,
+            "--replace",
         ];
         let ran = sim(cluster, &[&recording[..], options].concat());
         assert_eq!(ran.code, 0, "{}", ran.err);
