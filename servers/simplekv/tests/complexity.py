@@ -100,6 +100,8 @@ def main():
     options = ["--mode", "plain", "--param", "slots=64", "--limit", f"instructions={INSTRUCTIONS}", "--trace", "-"]
     # With so little memory, every write takes the longer path that can be undone.
     options += ["--limit", "state_words=16000000"]
+    # The expensive commands are meant to reach the limit.
+    options += ["--allow", "failed,caught-limit,undelivered", "--timers", "trace"]
     run = subprocess.run(
         [PASC, "run", SERVERS / "simplekv/simplekv.pasc", *options], input="\n".join(trace), capture_output=True, text=True
     )
