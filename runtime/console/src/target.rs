@@ -91,9 +91,10 @@ impl Target {
         } else if path.metadata().is_ok_and(|found| !found.is_file()) {
             device(File::create(path))?
         } else {
-            let draft = Draft::create([path; 2], false)?;
+            let (draft, watched) =
+                Watched::create(|| Draft::create([path; 2], false), Draft::path)?;
             Destination::File(Box::new(Replacement {
-                _watched: Watched::new(draft.path()),
+                _watched: watched,
                 draft,
                 buffer: Vec::new(),
                 expected: Sum::default(),

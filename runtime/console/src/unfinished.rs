@@ -64,10 +64,17 @@ impl Drop for Unfinished {
 pub(crate) struct Watched(PathBuf);
 
 impl Watched {
-    pub(crate) fn new(path: &Path) -> Watched {
+    /// A signal that arrives while the file is created waits for it.
+    pub(crate) fn create<T, E>(
+        create: impl FnOnce() -> Result<T, E>,
+        path_of: impl FnOnce(&T) -> &Path,
+    ) -> Result<(T, Watched), E> {
         signals::watch();
-        all().push(path.to_owned());
-        Watched(path.to_owned())
+        let mut unfinished = all();
+        let file = create()?;
+        let path = path_of(&file).to_owned();
+        unfinished.push(path.clone());
+        Ok((file, Watched(path)))
     }
 }
 
