@@ -213,6 +213,11 @@ fn an_invariant_that_is_false_at_the_end() {
         [&broken, RISING, "--as Row"],
         [&mended, RISING, "--as Row"],
     );
+    // Unlike a test, a run checks only at the end.
+    let program = format!("{ROW}{ADD}invariant \"it\" {{ total != 1 }}");
+    let desk = Desk::new("job_invariant_midway", &program);
+    desk.write("rows.csv", RISING);
+    desk.must("run main.pasc --trace rows.csv --as Row");
 }
 
 #[test]
