@@ -34,7 +34,7 @@ pub fn with_settings_of_job(
     Ok((!added.is_empty()).then(|| format!("note: {} adds {shown}", file.display())))
 }
 
-/// Looks in the working directory, and then in the program's folder. In each, `pasc.toml` counts before all other job files.
+/// Looks in the working directory, and then in the program's folder. In each, `pasc.toml` takes precedence over other job files.
 fn jobs_of(program: &Path, chosen: Option<&Path>) -> Result<Vec<JobFile>, Failed> {
     let runs_it = |job: &JobFile| resolved(&job.program) == resolved(program);
     if let Some(file) = chosen {

@@ -353,7 +353,7 @@ impl FileArgs {
 }
 
 /// Refuses a name that is no field of these programs.
-/// Each name of a field comes with the option that has it.
+/// `names` pairs each field with the option that mentions it.
 pub(super) fn check_fields<'n>(
     programs: &[&Program],
     names: impl IntoIterator<Item = (&'n str, &'n String)>,

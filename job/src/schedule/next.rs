@@ -1,7 +1,7 @@
 //! Decides which input comes next: a start, a message between processes, a timer, a record of a file, or the end.
 //!
 //! Messages are delivered in the order in which they were sent, before anything else. With one process and one trace, records keep their
-//! ordinals, apart from a shift for the inputs between them, so that the machine refuses a repeated one. Otherwise the run numbers all inputs.
+//! ordinals, shifted to make room for added inputs, so the machine still refuses a repeated record. Otherwise the run numbers all inputs.
 
 use super::{Action, Input, Schedule, clock};
 use crate::machine::{MAX_CONSEQUENCES, start_before};

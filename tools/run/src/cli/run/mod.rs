@@ -226,7 +226,7 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
     pasc_job::world::confirm_success(ended).map_err(|failed| recorded::explain(failed, request))
 }
 
-/// The sides look at the folders one after the other, so they also differ if a file arrives in between. Then they look again.
+/// The two sides list the folders in turn, so a file that arrives in between makes them disagree. In that case, both list them again.
 fn both_requests(
     request: impl Fn(usize) -> Result<Request, Failed> + Sync,
 ) -> Result<[Request; 2], Failed> {
