@@ -3,10 +3,11 @@
 use pasc_console::links::resolved;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::near::did_you_mean;
+use std::fmt::{self, Display};
 use std::path::{Path, PathBuf};
 
-#[derive(Clone)]
-pub(crate) struct Allowance {
+#[derive(Clone, PartialEq)]
+pub struct Allowance {
     pub(crate) cause: Cause,
     /// `FILE` or `FILE:LINE`.
     pub(crate) place: Option<String>,
@@ -34,6 +35,15 @@ fn reach(cause: Cause) -> Reach {
 fn without_line(place: &str) -> Option<&str> {
     let (file, line) = place.rsplit_once(':')?;
     line.parse::<u64>().ok().map(|_| file)
+}
+
+impl Display for Allowance {
+    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
+        f.write_str(self.cause.name())?;
+        self.place
+            .iter()
+            .try_for_each(|place| write!(f, ":{place}"))
+    }
 }
 
 impl Allowance {
@@ -68,6 +78,7 @@ impl Allowance {
         let is_there = |place: &str| {
             doubt
                 .text
+                .plain()
                 .strip_prefix(place)
                 .is_some_and(|rest| rest.starts_with([':', ' ']))
         };

@@ -6,6 +6,8 @@ use crate::options::DoubtArgs;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Wording, setting};
 use std::collections::BTreeMap;
 use std::path::Path;
 
@@ -16,8 +18,7 @@ const MAX_SHOWN: u64 = 10;
 #[derive(Clone, Default)]
 pub struct Policy {
     allowed: Vec<Allowance>,
-    /// Advice then names keys instead of options.
-    has_job_file: bool,
+    pub wording: Wording,
     /// The command that saves an option for the test that is running.
     pub recording: Option<String>,
 }
@@ -31,15 +32,19 @@ impl Policy {
                 *it = exact;
             }
         }
-        policy.has_job_file = job.file.is_some();
+        if job.file.is_some() {
+            policy.wording = Wording::Keys;
+        }
         policy
     }
 
     pub fn allowing(args: &DoubtArgs) -> Policy {
-        let malformed = args.skip_malformed.then_some(Cause::Malformed.name());
-        let entries = args.allow.iter().map(String::as_str).chain(malformed);
+        let malformed = args.skip_malformed.then_some(Allowance {
+            cause: Cause::Malformed,
+            place: None,
+        });
         Policy {
-            allowed: entries.flat_map(Allowance::parse).collect(),
+            allowed: args.allow.iter().cloned().chain(malformed).collect(),
             ..Policy::default()
         }
     }
@@ -73,23 +78,16 @@ impl Policy {
             return Ok(());
         }
         let Doubt { cause, text } = doubt;
-        let offer = format!("`--allow {}` {}", cause.name(), cause.effect());
-        let mut text = format!("{text}\n   = {offer}{}", Allowance::narrower(*cause));
+        let (effect, narrower) = (cause.effect(), Allowance::narrower(*cause));
+        let offer = setting("allow", cause.name());
+        let mut text = phrase!("{}\n   = {} {effect}{narrower}", text, offer);
         if let Some(command) = &self.recording {
-            text += &format!(
+            text += format!(
                 "\n   = to save it for this test: `{command} --allow {}`",
                 cause.name()
             );
         }
         Err(Failed::new(code_of(*cause), text))
-    }
-
-    pub(crate) fn respell(&self, message: String) -> String {
-        if self.has_job_file {
-            crate::file::keys::respell(&message)
-        } else {
-            message
-        }
     }
 }
 

@@ -5,6 +5,8 @@ use crate::options::printing::{Format, PrintArgs};
 use crate::options::{HistoryArgs, JobArgs};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
+use pasc_traces::phrase;
+use pasc_traces::phrase::setting;
 use std::path::{Path, PathBuf};
 
 /// In the name of a result, this stands for the number of the run.
@@ -114,10 +116,10 @@ pub fn own_address(given: Option<&str>, path: &Path) -> Result<String, Failed> {
     if (1..=pasc_vm::frame::MAX_ADDRESS_BYTES).contains(&address.len()) {
         return Ok(address);
     }
-    Err(Failed::usage(format!(
-        "`{address}` cannot be an address: addresses have 1 to {} bytes; choose one with \
-         `--self ADDRESS`",
-        pasc_vm::frame::MAX_ADDRESS_BYTES
+    let most = pasc_vm::frame::MAX_ADDRESS_BYTES;
+    Err(Failed::usage(phrase!(
+        "`{address}` cannot be an address: addresses have 1 to {most} bytes; choose one with {}",
+        setting("self", "ADDRESS")
     )))
 }
 

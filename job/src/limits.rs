@@ -3,6 +3,8 @@
 use crate::machine::Process;
 use crate::plan::Plan;
 use pasc_console::report::grouped;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, setting};
 use pasc_vm::error::ErrorCode;
 use pasc_vm::limits::Limits;
 
@@ -39,8 +41,8 @@ pub(crate) fn raise(limits: &mut Limits, name: &str, value: u64) {
     }
 }
 
-/// For the error of a limit: its value and its setting.
-pub(crate) fn advice(code: ErrorCode, limits: &Limits) -> Option<String> {
+/// For the error of a limit: a further line with its value and its setting.
+pub(crate) fn advice(code: ErrorCode, limits: &Limits) -> Option<Phrase> {
     let name = match code {
         ErrorCode::OutOfFuel => "instructions",
         ErrorCode::ArenaFull => "temporary_words",
@@ -51,7 +53,8 @@ pub(crate) fn advice(code: ErrorCode, limits: &Limits) -> Option<String> {
         _ => return None,
     };
     let value = grouped(limits.get(name)?);
-    Some(format!(
-        "the limit is {value}; `--limit {name}=NUMBER` changes it"
+    Some(phrase!(
+        "\n   = the limit is {value}; {} changes it",
+        setting("limit", format!("{name}=NUMBER"))
     ))
 }

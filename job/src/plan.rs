@@ -17,6 +17,8 @@ use pasc_console::target::{names_descriptor, protect_inputs};
 use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
 use pasc_traces::Whose;
+use pasc_traces::phrase;
+use pasc_traces::phrase::option;
 use pasc_traces::spelling::times;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
@@ -165,6 +167,7 @@ impl Plan {
         hash_key: Option<[u64; 2]>,
     ) -> Result<Plan, Failed> {
         let args = &job.args.recorded;
+        crate::options::refuse_rivals(&args.schedule, &[["timers", "advance"]])?;
         let subjects = subjects(job, programs, hash_key)?;
         let processes = Vec::from_iter(subjects.iter().map(Subject::whose));
         let programs = Vec::from_iter(subjects.iter().map(|subject| &subject.program));
@@ -191,7 +194,7 @@ impl Plan {
         for name in &args.only {
             let found = programs.iter().map(|program| find_message(program, name));
             if let Some(Err(why)) = found.reduce(Result::or) {
-                return Err(Failed::usage(format!("`--only`: {why}")).about("only", name));
+                return Err(Failed::usage(phrase!("{}: {why}", option("only"))).about("only", name));
             }
         }
         Ok(Plan {
@@ -255,8 +258,9 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
 fn advance_us(text: &str) -> Result<u64, Failed> {
     let micros = times::span(text).and_then(|micros| micros.try_into().ok());
     micros.ok_or_else(|| {
-        Failed::usage(format!(
-            "`--advance`: expected a duration such as `90s` or `1d`, found `{text}`"
+        Failed::usage(phrase!(
+            "{}: expected a duration such as `90s` or `1d`, found `{text}`",
+            option("advance")
         ))
         .about("advance", text)
     })

@@ -7,6 +7,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
 use pasc_traces::checksums::{NAME, Stamper};
 use pasc_traces::json::Style;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option, setting, switch};
 use pasc_traces::{Whose, jsonl};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -89,13 +91,11 @@ impl<'a> Printer<'a> {
             && printing.format != Format::Jsonl
             && processes.iter().any(uses_name)
         {
-            return Err(Failed::usage(format!(
-                "`--checksums` adds `{NAME}`, but a message already has a field of that name; rename it, or use `--output jsonl`"
-            )).about("checksums", ""));
+            return Err(Failed::usage(phrase!("{} adds `{NAME}`, but a message already has a field of that name; rename it, or use the format `jsonl`", switch("checksums"))).about("checksums", ""));
         }
         if printing.has_checksums && printing.format == Format::Frames {
             return Err(Failed::usage(
-                "`--checksums` needs lines of text; each frame already has its number and a checksum of all its bytes",
+                phrase!("{} needs lines of text; each frame already has its number and a checksum of all its bytes", switch("checksums")),
             ).about("checksums", ""));
         }
         for name in &printing.only {
@@ -190,16 +190,17 @@ impl<'a> Printer<'a> {
         record: TypeId,
         out: &mut Vec<u8>,
     ) -> Result<(), Failed> {
+        let name = std::fmt::from_fn(|f| f.write_str(&types.name(record)));
         match &self.columns {
             _ if !self.is_csv() => Ok(()),
             Some((fingerprint, _)) if *fingerprint == types.fingerprint(record) => Ok(()),
-            Some((_, first)) => Err(Failed::usage(format!(
-                "a CSV file holds one type of message, but the outputs have `{first}` and `{}`; choose one, as in `--only {first}`",
-                types.name(record)
+            Some((_, first)) => Err(Failed::usage(phrase!(
+                "a CSV file holds one type of message, but the outputs have `{first}` and `{name}`; choose one, as in {}",
+                setting("only", first)
             ))),
-            None if types.fields(record).is_empty() => Err(Failed::usage(format!(
-                "`{}` has no fields, so it cannot be a row of CSV; choose another message with `--only`",
-                types.name(record)
+            None if types.fields(record).is_empty() => Err(Failed::usage(phrase!(
+                "`{name}` has no fields, so it cannot be a row of CSV; choose another message with {}",
+                option("only")
             ))),
             None => {
                 let names = Vec::from_iter(types.fields(record).iter().map(|field| &*field.name));
@@ -210,13 +211,13 @@ impl<'a> Printer<'a> {
         }
     }
 
-    pub fn note(&self) -> Option<String> {
+    pub fn note(&self) -> Option<Phrase> {
         let escaped = self
             .writers
             .iter()
             .map(|it| it.writer.escaped_cells())
             .sum();
         let cells = count_grouped(escaped, "cell");
-        (escaped > 0).then(|| format!("note: put `'` in front of {cells} that a spreadsheet would run as a formula; `--no-escape` turns this off"))
+        (escaped > 0).then(|| phrase!("note: put `'` in front of {cells} that a spreadsheet would run as a formula; {} turns this off", switch("no-escape")))
     }
 }

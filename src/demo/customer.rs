@@ -89,7 +89,7 @@ impl Customer {
         self.call(&["put", name, &self.balance.to_string()])?;
         loop {
             if let Ok(server) = flips.try_recv() {
-                let flipped = self.flip(server).map_err(|failed| failed.text);
+                let flipped = self.flip(server).map_err(|failed| failed.text.to_string());
                 report(Event::Flipped(flipped));
             }
             // Every other call changes something, so that the servers have to agree.

@@ -194,7 +194,7 @@ fn measure_cluster(args: &BenchArgs, file: &Path, pace: Pace) -> Result<Measured
     }
     let endpoint_of = |node| {
         let endpoint = plan.endpoint_at(node, plan.look_up(node)?);
-        endpoint.map_err(|failed| failed.text)
+        endpoint.map_err(|failed| failed.text.to_string())
     };
     let measured = measure(&cluster, &endpoint_of, pace, !args.unchecked);
     measured.map_err(|error| match error {

@@ -195,9 +195,9 @@ pub(super) fn repeat(
             .next(now())
             .map_err(|mut failed| {
                 if !may_have_acted {
-                    failed.text = "no member answers, so nothing was changed".to_owned();
+                    failed.text = "no member answers, so nothing was changed".into();
                 }
-                failed.text += &describe(&causes);
+                failed.text += describe(&causes);
                 failed
             })?
             .clone();
@@ -251,7 +251,7 @@ fn ask(
     let (probe, endpoint) = (encode(probe)?, plan.endpoint(process.node));
     // A node that hangs would act on the request when it resumes, even after a refusal.
     let probed = endpoint
-        .map_err(|failed| io::Error::other(failed.text))
+        .map_err(|failed| io::Error::other(failed.text.plain()))
         .and_then(|it| Session::open(&it, PATIENCE))
         .and_then(|mut session| Ok((exchange(&mut session, &probe)?, session)));
     match probed {

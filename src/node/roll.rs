@@ -34,7 +34,7 @@ pub(super) fn call(plan: &Plan) -> Result<Vec<Entry>, Failed> {
         let place = plan.place(index)?;
         let answer = match plan.address(index) {
             Ok(address) => ask(&plan.endpoint_at(index, address)?),
-            Err(failed) => Err(failed.text),
+            Err(failed) => Err(failed.text.to_string()),
         };
         entries.push(Entry {
             node: name.clone(),

@@ -177,7 +177,7 @@ fn a_project_runs_each_trace_with_its_recorded_options() {
     );
     assert_has(
         &expect(&folder, "test --all", 5),
-        "its options are wrong: unexpected argument '--lcov'",
+        "its options are wrong: `--lcov`: there is no such option",
     );
     std::fs::remove_file(folder.join("traces/large.jsonl")).unwrap();
     assert_has(&expect(&folder, "test --all", 1), "no trace belongs to it");

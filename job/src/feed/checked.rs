@@ -6,6 +6,8 @@ use crate::read::{Form, Parser, Step};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::switch;
 use pasc_traces::{Problem, Record, Unusable, Whose, jsonl};
 
 /// Gives only what both feeds have found.
@@ -85,7 +87,7 @@ impl<'a> Records<'a> {
         loop {
             let read = self.read_both();
             let malformed = match &read {
-                Err(Problem::Malformed(text)) => Some(Doubt::new(Cause::Malformed, text)),
+                Err(Problem::Malformed(text)) => Some(Doubt::new(Cause::Malformed, text.clone())),
                 _ => None,
             };
             let skipped = malformed.filter(|doubt| policy.allows(doubt));
@@ -93,7 +95,7 @@ impl<'a> Records<'a> {
             for doubt in self.doubts.drain(..).chain(skipped) {
                 policy.judge(&doubt)?;
                 if self.tally.add(doubt.cause) {
-                    say(format!("warning: {}", doubt.text));
+                    say(format!("warning: {}", doubt.text.plain()));
                 }
             }
             if !is_skipped {
@@ -118,14 +120,12 @@ pub fn skippable(problem: Problem, parser: Option<&Parser>) -> Failed {
     let can_go_on = matches!(problem, Problem::Malformed(_));
     let mut failed = Failed::from(problem);
     if can_go_on {
-        failed.text += "; `--skip-malformed` goes on after it";
-        failed.text.extend(
-            parser
-                .and_then(Parser::advice)
-                .map(|advice| format!("\n   = {advice}")),
-        );
+        failed.text += phrase!("; {} goes on after it", switch("skip-malformed"));
+        if let Some(advice) = parser.and_then(Parser::advice) {
+            failed.text += phrase!("\n   = {}", advice);
+        }
     }
-    failed.text.extend(unconfirmed(parser));
+    failed.text += unconfirmed(parser).unwrap_or_default();
     failed
 }
 

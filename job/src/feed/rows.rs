@@ -5,6 +5,8 @@ use crate::options::files::Order;
 use pasc_console::report::grouped;
 use pasc_traces::Record;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{option, setting};
 use std::cmp::Ordering;
 use std::io;
 
@@ -40,11 +42,15 @@ impl Rows {
         let start = self.frames.len();
         let end = u32::try_from(start + record.frame.len());
         let (Ok(end), ..MAX_ROWS) = (end, self.rows.len()) else {
-            let problem = format!(
-                "too large; `--order` sorts at most {} records and 4 GiB of messages, so sort this input with another tool",
-                grouped(MAX_ROWS as u64)
+            let most = grouped(MAX_ROWS as u64);
+            let problem = phrase!(
+                "too large; {} sorts at most {most} records and 4 GiB of messages, so sort this input with another tool",
+                option("order")
             );
-            return Err(io::Error::new(io::ErrorKind::FileTooLarge, problem));
+            return Err(pasc_traces::Unusable::io_error(
+                io::ErrorKind::FileTooLarge,
+                problem,
+            ));
         };
         self.rows.try_reserve(1)?;
         self.frames.try_reserve(record.frame.len())?;
@@ -102,8 +108,9 @@ impl Rows {
             Order::Time => ("newest", "newest-first"),
             Order::NewestFirst => ("oldest", "time"),
         };
-        let text = format!(
-            "{name} has its {direction} records first, so those with equal times would run backwards; use `--order {fitting}`"
+        let text = phrase!(
+            "{name} has its {direction} records first, so those with equal times would run backwards; use {}",
+            setting("order", fitting)
         );
         Some(Doubt::new(Cause::WrongOrder, text))
     }

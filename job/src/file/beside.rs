@@ -1,6 +1,7 @@
 //! Finds the job of a program that a command names, so that the command runs it with the job's parameters and limits.
 
 use super::{JobFile, NAME, is_job_name};
+use crate::options::settings::Settings;
 use crate::options::{ProgramArgs, words};
 use pasc_console::exit::Failed;
 use pasc_console::links::resolved;
@@ -13,10 +14,9 @@ pub fn with_settings_of_job(
     program: &Path,
     chosen: Option<&Path>,
 ) -> Result<Option<String>, Failed> {
-    let own = words::of(given);
     let mut offers = Vec::new();
     for job in jobs_of(program, chosen)? {
-        let added = words::missing(&words::of(&job.program_args()?), &own);
+        let added = job.program_args().without(given);
         offers.push((job.path, added));
     }
     let Some((file, added)) = offers.pop() else {
@@ -29,9 +29,9 @@ pub fn with_settings_of_job(
             file.display()
         )));
     }
-    *given = words::parse(&[&added[..], &own].concat())?;
-    let shown = Vec::from_iter(added.iter().map(|option| quoted(option))).join(" ");
-    Ok((!added.is_empty()).then(|| format!("note: {} adds {shown}", file.display())))
+    let shown = Vec::from_iter(words::of(&added).iter().map(|option| quoted(option))).join(" ");
+    *given = added.under(given);
+    Ok((!shown.is_empty()).then(|| format!("note: {} adds {shown}", file.display())))
 }
 
 /// Looks in the working directory, and then in the program's folder. In each, `pasc.toml` takes precedence over other job files.

@@ -1,14 +1,16 @@
 //! Gives an error the line of the setting or table that it blames.
 
-use super::{Changes, JobFile, at, keys};
+use super::{Changes, JobFile, at};
+use crate::options::settings::{Setting, Settings};
 use pasc_console::exit::{Blame, Code, Failed};
+use pasc_traces::phrase::Wording;
 
 impl JobFile {
     /// An error about an option of the command line stays as it is.
     pub fn locate(&self, changes: &Changes, failed: Failed) -> Failed {
         let blame = failed.blame.as_ref().filter(|_| failed.code == Code::Usage);
         match blame.and_then(|blame| self.line_of(changes, blame)) {
-            Some(line) => at(&self.path, line, keys::respell(&failed.text)),
+            Some(line) => at(&self.path, line, failed.text.worded(Wording::Keys)),
             None => failed,
         }
     }
@@ -18,13 +20,10 @@ impl JobFile {
         let Some((option, value)) = &blame.setting else {
             return blame.table;
         };
-        let (switch, start) = (format!("--{option}"), format!("--{option}={value}"));
-        let has_it = |words: &[String]| {
-            words
-                .iter()
-                .any(|word| *word == switch || word.starts_with(&start))
+        let has_it = |Setting { name, values }: &Setting| {
+            name == option && (value.is_empty() || values.iter().any(|own| own.starts_with(value)))
         };
-        if has_it(&changes.options) {
+        if changes.options.settings().iter().any(has_it) {
             return None;
         }
         let of_test = changes.test.map(|index| &self.tests[index].entries);
@@ -32,7 +31,7 @@ impl JobFile {
             .filter(|table| Some(table.line) == blame.table)
             .map(|table| &table.entries);
         let layers = of_test.into_iter().chain(of_tables).chain([&self.entries]);
-        let entry = layers.flatten().find(|entry| has_it(&entry.words));
+        let entry = layers.flatten().find(|entry| has_it(&entry.setting));
         entry.map(|entry| entry.line).or(blame.table)
     }
 }

@@ -1,29 +1,44 @@
 //! Translates between the keys of a job file and the options that they stand for.
 
-use crate::options::{JobArgs, words};
-use clap::{Arg, ArgAction};
-use serde_json::Value as Json;
+use crate::options::name_in_files;
+use crate::options::settings::Setting;
+use clap::{Arg, ArgAction, Args, Command};
+use pasc_traces::phrase::{quoted, toml_value};
 use toml::de::{DeTable, DeValue};
 
-/// The words for a key's value. The error says what was expected instead.
-pub(super) fn words_of(option: &Arg, value: &DeValue) -> Result<Vec<String>, &'static str> {
-    let name = option.get_long().unwrap_or_default();
+/// The declarations of some options, which say what form a key's value has.
+pub(super) fn declared<T: Args>() -> Command {
+    T::augment_args(Command::new("pasc"))
+}
+
+pub(super) fn find<'c>(options: &'c Command, key: &str) -> Option<&'c Arg> {
+    let is_named = |option: &&Arg| option.get_long().map(name_in_files) == Some(name_in_files(key));
+    options.get_arguments().find(is_named)
+}
+
+/// The error says what was expected instead of this value.
+pub(super) fn setting_of(option: &Arg, value: &DeValue) -> Result<Setting, &'static str> {
+    let name = name_in_files(option.get_long().unwrap_or_default());
+    let is_switch = matches!(option.get_action(), ArgAction::SetTrue);
     let is_repeatable = matches!(option.get_action(), ArgAction::Append);
     let form = option.get_value_names().and_then(<[_]>::first);
     let takes_pairs = form.is_some_and(|form| form.contains('='));
     let values = match value {
-        DeValue::Boolean(true) if words::is_switch(option) => return Ok(vec![format!("--{name}")]),
-        DeValue::Boolean(false) if words::is_switch(option) => Some(vec!["false".to_owned()]),
-        _ if words::is_switch(option) => return Err("`true` or `false`"),
+        DeValue::Boolean(true) if is_switch => Some(Vec::new()),
+        DeValue::Boolean(false) if is_switch => Some(vec!["false".to_owned()]),
+        _ if is_switch => return Err("`true` or `false`"),
         DeValue::Table(table) if name == "param" => Some(params(table)),
         DeValue::Table(table) if takes_pairs => pairs(table),
         DeValue::Array(_) if !is_repeatable => None,
         value => scalars(value),
     };
     let values = values.ok_or("a text in quotes or a number")?;
-    Ok(Vec::from_iter(
-        values.iter().map(|value| format!("--{name}={value}")),
-    ))
+    let is_delimiter = |char| Some(char) == option.get_value_delimiter();
+    let parts = values.iter().flat_map(|value| value.split(is_delimiter));
+    Ok(Setting {
+        name: name.to_owned(),
+        values: parts.map(str::to_owned).collect(),
+    })
 }
 
 /// A number keeps its digits, so that `0.19` stays exact.
@@ -86,69 +101,11 @@ fn json(value: &DeValue) -> String {
     }
 }
 
-/// A string that is valid in both JSON and TOML.
-pub fn quoted(text: &str) -> String {
-    Json::from(text).to_string().replace('\u{7f}', "\\u007f")
-}
-
-/// The lines of a job file that set these options.
-pub fn lines(options: &[String]) -> String {
-    let groups = options.chunk_by(|left, right| words::name_of(left) == words::name_of(right));
-    let line = |group: &[String]| {
-        let values = group
-            .iter()
-            .filter_map(|word| Some(word.split_once('=')?.1));
-        let value = value_of(&Vec::from_iter(values));
-        format!("{} = {value}\n", words::name_of(&group[0]))
+/// The lines of a job file that have these settings.
+pub fn lines(settings: &[Setting]) -> String {
+    let line = |Setting { name, values }: &Setting| {
+        let values = Vec::from_iter(values.iter().map(String::as_str));
+        format!("{name} = {}\n", toml_value(&values))
     };
-    groups.map(line).collect()
-}
-
-fn value_of(values: &[&str]) -> String {
-    let one = |text: &str| match text.parse::<u32>() {
-        Ok(number) if number.to_string() == text => text.to_owned(),
-        _ => quoted(text),
-    };
-    let is_name = |name: &str| {
-        let is_unique = values
-            .iter()
-            .filter(|other| other.starts_with(&format!("{name}=")));
-        let is_bare = |byte: u8| byte.is_ascii_alphanumeric() || byte == b'_';
-        !name.is_empty() && name.bytes().all(is_bare) && is_unique.count() == 1
-    };
-    let pairs = values.iter().map(|text| {
-        let (name, value) = text.split_once('=').filter(|(name, _)| is_name(name))?;
-        Some(format!("{name} = {}", one(value)))
-    });
-    match (values, pairs.collect::<Option<Vec<_>>>()) {
-        ([], _) => "true".to_owned(),
-        (_, Some(pairs)) => format!("{{ {} }}", pairs.join(", ")),
-        ([only], None) => one(only),
-        (_, None) => {
-            let elements = Vec::from_iter(values.iter().map(|text| one(text)));
-            format!("[{}]", elements.join(", "))
-        }
-    }
-}
-
-/// Rewrites the advice in a message for the user of a job file: `` `--order time` `` becomes `` `order = "time"` ``.
-pub fn respell(message: &str) -> String {
-    if !message.contains("`--") {
-        return message.to_owned();
-    }
-    let command = words::command::<JobArgs>();
-    let as_key = |code: &str| {
-        let code = code.strip_prefix("--")?;
-        let (name, value) = code.split_once(' ').unwrap_or((code, ""));
-        let option = words::find(&command, name)?;
-        Some(match value.trim_matches('\'') {
-            "" if words::is_switch(option) => format!("{name} = true"),
-            "" => name.to_owned(),
-            value if value.contains(" --") => return None,
-            value if name == "allow" => format!("allow = [{}]", quoted(value)),
-            value => format!("{name} = {}", value_of(&[value])),
-        })
-    };
-    let parts = message.split('`');
-    Vec::from_iter(parts.map(|part| as_key(part).unwrap_or_else(|| part.to_owned()))).join("`")
+    settings.iter().map(line).collect()
 }

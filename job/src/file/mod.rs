@@ -1,6 +1,6 @@
 //! `pasc.toml`, which describes a job. `docs/reference/jobs.md` has its keys.
 //!
-//! A key is the name of a long option, so this module has no list of them: it turns keys into [words], and the options parse those.
+//! A key is the name of a long option, so this module has no list of them: each key sets the field that declares its option.
 
 mod beside;
 mod blame;
@@ -11,8 +11,10 @@ pub mod patterns;
 pub use beside::with_settings_of_job;
 
 use crate::job::{Input, Job, Output, RUN, numbered, previous};
+use crate::options::files::FileArgs;
 use crate::options::printing::{Format, OutputArgs};
-use crate::options::{InputArgs, ProgramArgs, words};
+use crate::options::settings::{Setting, Settings};
+use crate::options::{HistoryArgs, JobArgs, ProgramArgs};
 use pasc_console::exit::Failed;
 use pasc_console::file_kind::check_name;
 use pasc_console::links::resolved;
@@ -43,7 +45,7 @@ pub struct JobFile {
 #[derive(Clone)]
 struct Entry {
     line: usize,
-    words: Vec<String>,
+    setting: Setting,
 }
 
 /// An input or an output.
@@ -75,7 +77,7 @@ pub struct Test {
 pub struct Changes {
     /// The index of a test.
     pub test: Option<usize>,
-    pub options: Vec<String>,
+    pub options: JobArgs,
     /// Other files for the named input, or for the only one, relative to the working directory.
     pub files: Vec<(Option<String>, PathBuf)>,
 }
@@ -103,34 +105,30 @@ impl JobFile {
 
     fn describe(&self, changes: &Changes) -> Result<Job, Failed> {
         let test = changes.test.map(|index| &self.tests[index]);
-        let top = words_of(&self.entries);
-        let of_test = words_of(test.map_or(&[], |test| &test.entries));
-        let upper = words::layered(&[&of_test, &changes.options]);
-        let all = words::layered(&[&top, &upper]);
-        let of = |table: &Table| words::layered(&[&top, &words_of(&table.entries), &upper]);
+        let top = &self.entries[..];
+        let of_test = test.map_or(&[][..], |test| &test.entries);
+        let given = &changes.options;
         let mut job = Job {
             file: Some(self.path.clone()),
             program: Some(self.program.clone()),
-            args: words::parse(&all)?,
+            args: layered::<JobArgs>([top, of_test]).under(given),
             inputs: Vec::new(),
             outputs: Vec::new(),
             state: None,
         };
         for (table, files) in self.inputs.iter().zip(self.files(test, changes)?) {
-            let args = words::parse(&words::among::<InputArgs>(&of(table)));
-            let line = Some(table.line);
-            let args: InputArgs = args.map_err(|failed| failed.in_table(line))?;
             job.inputs.push(Input {
-                line,
+                line: Some(table.line),
                 files,
-                args: args.files,
-                history: args.history,
+                args: layered::<FileArgs>([top, &table.entries, of_test])
+                    .under(&given.recorded.files),
+                history: layered::<HistoryArgs>([&table.entries[..]]),
             });
         }
         job.state = self.state(&job, test.is_some())?;
         for table in &self.outputs {
-            let args = words::parse(&words::among::<OutputArgs>(&of(table)));
-            let args = args.map_err(|failed| failed.in_table(Some(table.line)))?;
+            let mut args: OutputArgs = layered([top, &table.entries]);
+            args.print = args.print.under(&given.print);
             let output = self.output(table, args, &job)?;
             job.outputs.push(output);
         }
@@ -138,11 +136,11 @@ impl JobFile {
     }
 
     /// The parameters and limits, which also apply if a command names the program.
-    pub fn program_args(&self) -> Result<ProgramArgs, Failed> {
-        let options = words::among::<ProgramArgs>(&words_of(&self.entries));
-        let args: ProgramArgs =
-            words::parse(&options).map_err(|failed| self.locate(&Changes::default(), failed))?;
-        Ok(ProgramArgs { own: None, ..args })
+    pub fn program_args(&self) -> ProgramArgs {
+        ProgramArgs {
+            own: None,
+            ..layered([&self.entries[..]])
+        }
     }
 
     /// The changes for a job that is only checked, and so needs none of its files.
@@ -332,11 +330,14 @@ fn placeholder(name: &str) -> Option<&str> {
     Some(&rest[..=rest.find('}')?])
 }
 
-fn words_of(entries: &[Entry]) -> Vec<String> {
-    entries
-        .iter()
-        .flat_map(|entry| entry.words.clone())
-        .collect()
+/// The options of `T` that these parts of the file set. A later part replaces only its own settings.
+fn layered<'e, T: Settings>(parts: impl IntoIterator<Item = &'e [Entry]>) -> T {
+    let mut options = T::default();
+    for entry in parts.into_iter().flatten() {
+        // Its value was checked when the file was read.
+        options.set(&entry.setting);
+    }
+    options
 }
 
 fn at(job: &Path, line: usize, problem: impl Display) -> Failed {

@@ -2,8 +2,9 @@
 
 use super::{Entry, FORMAT, Files, JobFile, Table, Test, keys};
 use crate::options::printing::OutputArgs;
-use crate::options::{InputArgs, JobArgs, RecordedArgs, words};
-use clap::Command;
+use crate::options::settings::Settings;
+use crate::options::{InputArgs, JobArgs, RecordedArgs};
+use clap::{Args, Command};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
 use std::fmt::Display;
@@ -59,7 +60,7 @@ impl Reader<'_> {
             path: self.path.to_owned(),
             ..JobFile::default()
         };
-        let options = words::command::<JobArgs>();
+        let options = keys::declared::<JobArgs>();
         for (key, value) in in_order(top) {
             match &**key.get_ref() {
                 "format" => {}
@@ -69,9 +70,9 @@ impl Reader<'_> {
                     let names = self.files(key, value)?.names;
                     job.ignored = names.iter().map(|name| self.beside(name)).collect();
                 }
-                "input" => job.inputs = self.tables(key, value, &words::command::<InputArgs>())?,
+                "input" => job.inputs = self.tables::<InputArgs>(key, value)?,
                 "output" if !value.is_str() => {
-                    job.outputs = self.tables(key, value, &words::command::<OutputArgs>())?;
+                    job.outputs = self.tables::<OutputArgs>(key, value)?;
                 }
                 "test" => {
                     for (name, table) in self.named_tables(key, value)? {
@@ -85,7 +86,7 @@ impl Reader<'_> {
                 }
                 _ => job
                     .entries
-                    .push(self.entry(key, value, &options, &OWN_KEYS)?),
+                    .push(self.entry::<JobArgs>(key, value, &options, &OWN_KEYS)?),
             }
         }
         let lacks = |what: &str| Err(super::at(self.path, 1, format!("a job needs {what}")));
@@ -131,7 +132,12 @@ impl Reader<'_> {
         Ok(program)
     }
 
-    fn tables(&self, kind: &Key, value: &DeValue, options: &Command) -> Result<Vec<Table>, Failed> {
+    fn tables<T: Args + Settings>(
+        &self,
+        kind: &Key,
+        value: &DeValue,
+    ) -> Result<Vec<Table>, Failed> {
+        let options = &keys::declared::<T>();
         let mut tables = Vec::new();
         for (name, table) in self.named_tables(kind, value)? {
             let mut files = None;
@@ -140,7 +146,7 @@ impl Reader<'_> {
                 if key.get_ref() == "file" {
                     files = Some(self.files(key, value)?);
                 } else {
-                    entries.push(self.entry(key, value, options, &["file"])?);
+                    entries.push(self.entry::<T>(key, value, options, &["file"])?);
                 }
             }
             tables.push(Table {
@@ -164,7 +170,7 @@ impl Reader<'_> {
             inputs: Vec::new(),
             entries: Vec::new(),
         };
-        let options = words::command::<RecordedArgs>();
+        let options = keys::declared::<RecordedArgs>();
         for (key, value) in in_order(table) {
             match (&**key.get_ref(), value) {
                 ("expect", _) => test.expected = self.one_file(key, value)?,
@@ -175,9 +181,12 @@ impl Reader<'_> {
                     }
                 }
                 ("input" | "trace", _) => test.inputs.push((None, self.files(key, value)?)),
-                _ => test
-                    .entries
-                    .push(self.entry(key, value, &options, &["input", "expect"])?),
+                _ => test.entries.push(self.entry::<RecordedArgs>(
+                    key,
+                    value,
+                    &options,
+                    &["input", "expect"],
+                )?),
             }
         }
         Ok(test)
@@ -201,7 +210,7 @@ impl Reader<'_> {
             .collect()
     }
 
-    fn entry(
+    fn entry<T: Settings>(
         &self,
         key: &Key,
         value: &DeValue,
@@ -213,26 +222,29 @@ impl Reader<'_> {
             let problem = "every run fires timers and handles messages to `self`; to replay a trace exactly, write `timers = \"trace\"` instead";
             return Err(self.wrong(key, problem));
         }
-        let Some(option) = words::find(options, name) else {
+        let Some(option) = keys::find(options, name) else {
             return Err(self.wrong(key, unknown(name, options, own_keys)));
         };
-        let mut words = keys::words_of(option, value).map_err(|expected| {
+        let mut setting = keys::setting_of(option, value).map_err(|expected| {
             let found = value.type_str();
             self.wrong(
                 key,
                 format!("`{name}`: expected {expected}, found a value of type {found}"),
             )
         })?;
+        if let Some(Err(why)) = T::default().set(&setting) {
+            return Err(self.wrong(key, format!("`{name}`: {why}")));
+        }
         if name == "process" {
-            for word in &mut words {
-                if let Some((start, program)) = word.rsplit_once('=') {
-                    *word = format!("{start}={}", self.beside(program).display());
+            for value in &mut setting.values {
+                if let Some((address, program)) = value.split_once('=') {
+                    *value = format!("{address}={}", self.beside(program).display());
                 }
             }
         }
         Ok(Entry {
             line: self.line(key),
-            words,
+            setting,
         })
     }
 
@@ -283,15 +295,15 @@ impl Reader<'_> {
 
 /// In TOML, a key that is added at the end of the file lands in the last table.
 fn unknown(name: &str, options: &Command, own_keys: &[&str]) -> String {
-    let is_in = |options: Command| words::find(&options, name).is_some();
+    let is_in = |options: Command| keys::find(&options, name).is_some();
     if ["file", "trace"].contains(&name) {
         "name an input's file with `file` under `[input.NAME]`, or with `input` in a test"
             .to_owned()
-    } else if is_in(words::command::<InputArgs>()) {
+    } else if is_in(keys::declared::<InputArgs>()) {
         format!("`{name}` belongs under an `[input.NAME]`")
-    } else if is_in(words::command::<OutputArgs>()) {
+    } else if is_in(keys::declared::<OutputArgs>()) {
         format!("`{name}` belongs under an `[output.MESSAGE]`, or above the first table")
-    } else if is_in(words::command::<JobArgs>()) || OWN_KEYS.contains(&name) {
+    } else if is_in(keys::declared::<JobArgs>()) || OWN_KEYS.contains(&name) {
         format!("`{name}` belongs at the top of the file, above the first table")
     } else {
         let known = options

@@ -1,12 +1,14 @@
 //! The options for reading other systems' files. Each input of a job has its own.
 
-use super::words;
+use super::settings::{Settings, settings};
 use crate::read::find_message;
 use clap::{Args, ValueEnum};
 use encoding_rs::Encoding;
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::options::{FieldOptions, Options, TableOptions, Text};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::spelling::numbers::Mark;
 use pasc_traces::spelling::times::{self, DateOrder};
 use pasc_traces::spelling::zones::{ClockChange, Zone};
@@ -14,7 +16,6 @@ use pasc_traces::spelling::{Setting, formats, names};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::{Type, TypeId};
-use serde::Serialize;
 
 const FILES: &str = "Options for other systems' files";
 
@@ -42,6 +43,16 @@ const CLOCK_CHANGES: [(&str, ClockChange); 2] = [
     ("earlier", ClockChange::Earlier),
     ("later", ClockChange::Later),
 ];
+/// Options that exclude each other.
+const RIVALS: [[&str; 2]; 7] = [
+    ["as", "type-field"],
+    ["layout", "records"],
+    ["layout", "delimiter"],
+    ["layout", "footer"],
+    ["layout", "no-header"],
+    ["layout", "short-rows"],
+    ["no-quotes", "backslash-escapes"],
+];
 const SECOND_NANOS: i64 = 1_000_000_000;
 const UNITS: [(&str, i64); 7] = [
     ("d", 86_400 * SECOND_NANOS),
@@ -54,8 +65,7 @@ const UNITS: [(&str, i64); 7] = [
 ];
 
 /// How to put the records of an input in order.
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Order {
     /// Sort the records of all files by time; equal times keep their order
     Time,
@@ -64,8 +74,7 @@ pub enum Order {
 }
 
 /// How to read a file of plain text.
-#[derive(Clone, Copy, PartialEq, Eq, ValueEnum, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum TextLayout {
     /// Each line is a record with the column `text`
     Lines,
@@ -74,15 +83,13 @@ pub enum TextLayout {
 }
 
 // The values stay text, so that a snapshot can record them as they were given.
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct FileArgs {
     /// Read each record of a CSV, TSV or JSON file as this message
     #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
-    #[serde(rename = "as")]
     pub message: Option<String>,
     /// Instead of `--as`: take each record's message from this field
-    #[arg(long, value_name = "COLUMN", conflicts_with = "message", help_heading = FILES)]
+    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     pub type_field: Option<String>,
     /// Take `now` from this field; repeat the option for a date and a time of day in two columns
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
@@ -97,7 +104,7 @@ pub struct FileArgs {
     #[arg(long, value_name = "PATH", help_heading = FILES)]
     pub records: Option<String>,
     /// Read plain text [default: detect a table or JSON]
-    #[arg(long, value_enum, conflicts_with_all = ["records", "delimiter", "footer", "no_header", "short_rows"], help_heading = FILES)]
+    #[arg(long, value_enum, help_heading = FILES)]
     pub layout: Option<TextLayout>,
     /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
     #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
@@ -106,7 +113,7 @@ pub struct FileArgs {
     #[arg(long, value_name = "COUNT", help_heading = FILES)]
     pub skip_lines: Option<u64>,
     /// End the table before the first line that starts with this text
-    #[arg(long, value_name = "TEXT", value_parser = clap::builder::NonEmptyStringValueParser::new(), help_heading = FILES)]
+    #[arg(long, value_name = "TEXT", help_heading = FILES)]
     pub footer: Option<String>,
     /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
     #[arg(long, help_heading = FILES)]
@@ -115,7 +122,7 @@ pub struct FileArgs {
     #[arg(long, help_heading = FILES)]
     no_quotes: bool,
     /// In a quoted cell, read `\"` as a quote and `\\` as a backslash
-    #[arg(long, conflicts_with = "no_quotes", help_heading = FILES)]
+    #[arg(long, help_heading = FILES)]
     backslash_escapes: bool,
     /// Keep the spaces around cells that are not in quotes
     #[arg(long, help_heading = FILES)]
@@ -166,12 +173,17 @@ pub struct FileArgs {
     #[arg(long, value_name = "MESSAGE", help_heading = FILES)]
     malformed_as: Option<String>,
 }
+settings!(
+    FileArgs: message as "as", type_field, time_field, sender_field, body_field, records, layout, delimiter, skip_lines,
+    footer, no_header, no_quotes, backslash_escapes, keep_spaces, unescape, short_rows, encoding, decimal_mark, symbol,
+    date_order, date_format, time_unit, zone, clock_change, utc_offset, null, column, order, malformed_as
+);
 
 /// An option about values: its name, what was given, and how to read that.
 type ValueOption<'a> = (
     &'static str,
     &'a [String],
-    fn(&str) -> Result<Setting, String>,
+    fn(&str) -> Result<Setting, Phrase>,
 );
 
 impl FileArgs {
@@ -192,15 +204,13 @@ impl FileArgs {
             }),
             ("date-format", &self.date_format, |text| {
                 let format = formats::is_valid(text).then(|| Setting::DateFormat(text.to_owned()));
-                format.ok_or_else(|| {
-                    "a format such as `%Y-%m-%d %H:%M:%S %z`, without `%Z`".to_owned()
-                })
+                format.ok_or_else(|| "a format such as `%Y-%m-%d %H:%M:%S %z`, without `%Z`".into())
             }),
             ("time-unit", &self.time_unit, |text| {
                 one_of(&UNITS, text).map(Setting::UnitNanos)
             }),
             ("zone", &self.zone, |text| {
-                Zone::named(text).map(Setting::Zone)
+                Ok(Setting::Zone(Zone::named(text)?))
             }),
             ("clock-change", &self.clock_change, |text| {
                 one_of(&CLOCK_CHANGES, text).map(Setting::ClockChange)
@@ -208,7 +218,12 @@ impl FileArgs {
             ("utc-offset", &self.utc_offset, |text| {
                 times::offset(text)
                     .map(Setting::UtcOffsetSeconds)
-                    .ok_or_else(|| "an offset such as `+01:00` (`--zone` takes a name)".to_owned())
+                    .ok_or_else(|| {
+                        phrase!(
+                            "an offset such as `+01:00` ({} takes a name)",
+                            option("zone")
+                        )
+                    })
             }),
             ("null", &self.null, |text| {
                 Ok(Setting::Null(text.to_owned()))
@@ -220,9 +235,12 @@ impl FileArgs {
     fn refuse_unusable(&self, programs: &[&Program]) -> Result<(), Failed> {
         if self.is_foreign() {
             if self.order == Some(Order::Time) && self.time_field.is_empty() {
-                return Err(
-                    Failed::usage("`--order time` needs `--time-field COLUMN`").about("order", "")
-                );
+                return Err(Failed::usage(phrase!(
+                    "{} needs {}",
+                    setting("order", "time"),
+                    setting("time-field", "COLUMN")
+                ))
+                .about("order", ""));
             }
             return Ok(());
         }
@@ -234,24 +252,27 @@ impl FileArgs {
             usable.push("column");
             usable.extend(self.value_options().map(|(option, ..)| option));
         }
-        match words::of(self)
-            .iter()
-            .find(|word| !usable.contains(&words::name_of(word)))
-        {
-            Some(word) => Err(Failed::usage(format!(
-                "`{word}` is for other systems' files, so it needs `--as MESSAGE` or `--type-field COLUMN`"
-            )).about(words::name_of(word), "")),
-            None => Ok(()),
-        }
+        let settings = self.settings();
+        let mut names = settings.iter().map(|setting| &*setting.name);
+        let Some(name) = names.find(|name| !usable.contains(name)) else {
+            return Ok(());
+        };
+        let text = phrase!(
+            "{} is for other systems' files, so it needs {} or {}",
+            option(name),
+            setting("as", "MESSAGE"),
+            setting("type-field", "COLUMN")
+        );
+        Err(Failed::usage(text).about(name, ""))
     }
 
     /// The options, checked against the programs of a run.
     pub fn options_for(&self, programs: &[&Program]) -> Result<Options, Failed> {
         self.refuse_unusable(programs)?;
-        for (option, name) in [("as", &self.message), ("malformed-as", &self.malformed_as)] {
+        for (key, name) in [("as", &self.message), ("malformed-as", &self.malformed_as)] {
             if let Some((name, program)) = name.as_ref().zip(programs.first()) {
                 find_message(program, name).map_err(|why| {
-                    Failed::usage(format!("`--{option}`: {why}")).about(option, name)
+                    Failed::usage(phrase!("{}: {why}", option(key))).about(key, name)
                 })?;
             }
         }
@@ -277,17 +298,23 @@ impl FileArgs {
     }
 
     pub fn options(&self) -> Result<Options, Failed> {
-        let wrong = |option: &str, text: &str, expected: &str| {
-            Failed::usage(format!("`--{option}`: expected {expected}, found `{text}`"))
-                .about(option, text)
+        super::refuse_rivals(self, &RIVALS)?;
+        let wrong = |key: &str, text: &str, expected: Phrase| {
+            let problem = phrase!("{}: expected {}, found `{text}`", option(key), expected);
+            Failed::usage(problem).about(key, text)
         };
         let field_of = |text: &String| super::by_field(text).0;
         let has_offset = |field| self.utc_offset.iter().any(|text| field_of(text) == field);
         if self.zone.iter().map(field_of).any(has_offset) {
-            return Err(Failed::usage(
-                "`--zone` and `--utc-offset` apply to the same times; keep one of them",
-            )
+            return Err(Failed::usage(phrase!(
+                "{} and {} apply to the same times; keep one of them",
+                option("zone"),
+                option("utc-offset")
+            ))
             .about("utc-offset", ""));
+        }
+        if self.footer.as_deref() == Some("") {
+            return Err(wrong("footer", "", "the start of a line".into()));
         }
         let mut fields = FieldOptions::default();
         for (option, given, read) in self.value_options() {
@@ -296,14 +323,15 @@ impl FileArgs {
                 fields.settings.push((
                     field,
                     read(&value)
-                        .map_err(|expected| wrong(option, &value, &expected).about(option, text))?,
+                        .map_err(|expected| wrong(option, &value, expected).about(option, text))?,
                 ));
             }
         }
         for text in &self.column {
-            fields
-                .columns
-                .push(super::assignment(text).map_err(|_| wrong("column", text, "FIELD=COLUMN"))?);
+            fields.columns.push(
+                super::assignment(text)
+                    .map_err(|_| wrong("column", text, "FIELD=COLUMN".into()))?,
+            );
         }
         let encoding = self.encoding.as_deref().map(|name| {
             let labels = [name.to_owned(), name.replace('-', "")];
@@ -314,14 +342,14 @@ impl FileArgs {
                 wrong(
                     "encoding",
                     name,
-                    "a name such as `windows-1250`, `macintosh` or `shift_jis`",
+                    "a name such as `windows-1250`, `macintosh` or `shift_jis`".into(),
                 )
             })
         });
         let delimiter = self.delimiter.as_deref().map(|text| match text.as_bytes() {
             [byte] if !b"\"\r\n".contains(byte) => Ok(*byte),
             _ => one_of(&DELIMITERS, text)
-                .map_err(|_| wrong("delimiter", text, "one ASCII character, or `tab`")),
+                .map_err(|_| wrong("delimiter", text, "one ASCII character, or `tab`".into())),
         });
         Ok(Options {
             message: self.message.clone(),
@@ -371,13 +399,11 @@ pub(super) fn check_fields<'n>(
 }
 
 /// The error lists the choices.
-fn one_of<T: Copy>(choices: &[(&str, T)], text: &str) -> Result<T, String> {
+fn one_of<T: Copy>(choices: &[(&str, T)], text: &str) -> Result<T, Phrase> {
     let found = choices.iter().find(|(name, _)| *name == text);
     found.map(|(_, value)| *value).ok_or_else(|| {
-        format!(
-            "one of `{}`",
-            Vec::from_iter(choices.iter().map(|(name, _)| *name)).join("`, `")
-        )
+        let names = Vec::from_iter(choices.iter().map(|(name, _)| *name)).join("`, `");
+        phrase!("one of `{names}`")
     })
 }
 

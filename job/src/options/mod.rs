@@ -7,43 +7,43 @@ pub mod mode;
 pub mod params;
 pub mod printing;
 pub mod schedule;
+pub mod settings;
 pub mod words;
 
 use crate::allowance::Allowance;
 use clap::Args;
 use files::FileArgs;
 use mode::ModeName;
+use pasc_console::exit::Failed;
+use pasc_traces::phrase;
+use pasc_traces::phrase::option;
 use printing::{Format, PrintArgs};
 use schedule::ScheduleArgs;
-use serde::Serialize;
+use settings::{Settings, settings};
 
 /// Headings in the help.
 pub const PROGRAM: &str = "Program options";
 pub const FAULTS: &str = "Fault options";
 
 // All options that a job file can set. A doc comment here would replace the description of the command.
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct JobArgs {
     /// Format for printing the messages that the program sends [default: jsonl]
     #[arg(long, value_enum, value_name = "FORMAT")]
     pub output: Option<Format>,
     #[command(flatten)]
-    #[serde(flatten)]
     pub print: PrintArgs,
     #[command(flatten)]
-    #[serde(flatten)]
     pub recorded: RecordedArgs,
     #[command(flatten)]
-    #[serde(flatten)]
     pub protection: ProtectionArgs,
 }
+settings!(JobArgs: output, print, recorded, protection);
 
 // The options that can change the verdict of a test. A snapshot records them, in this order.
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct RecordedArgs {
     #[command(flatten)]
-    #[serde(flatten)]
     pub program: ProgramArgs,
     /// Run an additional process, which can exchange messages with the others; can be repeated
     #[arg(long, value_name = "ADDRESS=PROGRAM", value_parser = placement, help_heading = PROGRAM)]
@@ -55,7 +55,6 @@ pub struct RecordedArgs {
     #[arg(long, value_name = "COUNT", help_heading = PROGRAM)]
     pub incarnation: Option<u64>,
     #[command(flatten)]
-    #[serde(flatten)]
     pub schedule: ScheduleArgs,
     /// Check the invariants after every message and stop at the first violation
     #[arg(long = "invariants", overrides_with = "check")]
@@ -64,36 +63,35 @@ pub struct RecordedArgs {
     #[arg(long)]
     pub final_invariants: bool,
     #[command(flatten)]
-    #[serde(flatten)]
     pub doubts: DoubtArgs,
     #[command(flatten)]
-    #[serde(flatten)]
     pub files: FileArgs,
     /// Print only the messages of this type; can be repeated
     #[arg(long, value_name = "MESSAGE")]
     pub only: Vec<String>,
 }
+settings!(
+    RecordedArgs: program, process, seed, incarnation, schedule, check, final_invariants, doubts, files, only
+);
 
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct DoubtArgs {
     /// Skip malformed records with a warning, instead of stopping
     #[arg(long)]
     pub skip_malformed: bool,
     /// Fail at the first doubt that is not allowed, as every run does
     #[arg(long)]
-    #[serde(skip)]
     pub strict: bool,
     /// Accept the doubts that have this cause, everywhere or in one place; can be repeated
-    #[arg(long, value_name = "CAUSE[:FILE[:LINE]]", value_delimiter = ',', value_parser = allowance)]
-    pub allow: Vec<String>,
+    #[arg(long, value_name = "CAUSE[:FILE[:LINE]]", value_delimiter = ',', value_parser = Allowance::parse)]
+    pub allow: Vec<Allowance>,
 }
+settings!(DoubtArgs: skip_malformed, strict, allow);
 
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct ProgramArgs {
     /// Address of the process [default: the program's file name without its extension]
     #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
-    #[serde(rename = "self")]
     pub own: Option<String>,
     /// Set a parameter of the program
     ///
@@ -107,9 +105,9 @@ pub struct ProgramArgs {
     #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
     pub limit: Vec<(String, String)>,
 }
+settings!(ProgramArgs: own as "self", param, limit);
 
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct ProtectionArgs {
     /// Whether to detect corruption; repeat the option to run the trace in each mode [default: hardened]
     #[arg(long, value_parser = mode::parser())]
@@ -121,15 +119,17 @@ pub struct ProtectionArgs {
     #[arg(long, help_heading = FAULTS)]
     pub two_cores: bool,
 }
+settings!(ProtectionArgs: mode, repair, two_cores);
 
 // The keys of an `[input]` table, besides `file`.
-#[derive(Args)]
+#[derive(Args, Clone, Default)]
 pub struct InputArgs {
     #[command(flatten)]
     pub files: FileArgs,
     #[command(flatten)]
     pub history: HistoryArgs,
 }
+settings!(InputArgs: files, history);
 
 // How an input relates to the files that the job's state has counted.
 #[derive(Args, Clone, Default, PartialEq)]
@@ -141,6 +141,7 @@ pub struct HistoryArgs {
     #[arg(long)]
     pub(crate) reuses_name: bool,
 }
+settings!(HistoryArgs: repeats, reuses_name);
 
 impl ProtectionArgs {
     pub fn modes(&self) -> &[ModeName] {
@@ -151,8 +152,28 @@ impl ProtectionArgs {
     }
 }
 
-fn allowance(text: &str) -> Result<String, String> {
-    Allowance::parse(text).map(|_| text.to_owned())
+/// A job file says `stdout`, because its tables are named `output`. Snapshots store `--invariants` as `--check`.
+pub(crate) fn name_in_files(name: &str) -> &str {
+    match name {
+        "stdout" => "output",
+        "invariants" => "check",
+        name => name,
+    }
+}
+
+/// Refuses options that exclude each other, wherever each of them was set.
+pub(crate) fn refuse_rivals(options: &impl Settings, rivals: &[[&str; 2]]) -> Result<(), Failed> {
+    let settings = options.settings();
+    let is_set = |name: &&str| settings.iter().any(|setting| setting.name == *name);
+    let Some([first, second]) = rivals.iter().find(|pair| pair.iter().all(is_set)) else {
+        return Ok(());
+    };
+    let text = phrase!(
+        "{} cannot be used with {}; keep one of them",
+        option(second),
+        option(first)
+    );
+    Err(Failed::usage(text).about(second, ""))
 }
 
 /// Splits `[FIELD=]VALUE`.

@@ -36,8 +36,17 @@ pub fn parser() -> impl TypedValueParser<Value = ModeName> {
             help => value.help(help),
         }
     });
-    PossibleValuesParser::new(values).try_map(|given| {
-        let found = MODES.iter().find(|(name, ..)| *name == given);
-        found.map(|(_, mode, _)| *mode).ok_or("no such mode")
-    })
+    PossibleValuesParser::new(values).try_map(|given| named(&given).ok_or("no such mode"))
+}
+
+pub(super) fn named(given: &str) -> Option<ModeName> {
+    let found = MODES.iter().find(|(name, ..)| *name == given);
+    found.map(|(_, mode, _)| *mode)
+}
+
+pub(super) fn name_of(mode: ModeName) -> &'static str {
+    match mode {
+        ModeName::Plain => "plain",
+        ModeName::Hardened => DEFAULT,
+    }
 }

@@ -1,19 +1,20 @@
 //! The options that decide how outputs are printed.
 
 use super::files::check_fields;
+use super::settings::settings;
 use crate::output::Looks;
 use clap::{Args, ValueEnum};
 use pasc_console::exit::Failed;
+use pasc_traces::phrase;
+use pasc_traces::phrase::option;
 use pasc_traces::spelling::times::Durations;
 use pasc_vm::Program;
-use serde::Serialize;
 use std::path::Path;
 
 /// A decimal has no more places than this.
 const MAX_PLACES: u32 = 18;
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, Default, ValueEnum)]
 pub enum Format {
     /// One JSON object per line, with the receiver, type, body and checksum
     #[default]
@@ -47,8 +48,7 @@ impl Format {
     }
 }
 
-#[derive(Clone, Copy, PartialEq, ValueEnum, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, ValueEnum)]
 pub enum DurationForm {
     /// Times if a field's first value is longer than a year, and otherwise `1h30m`
     Auto,
@@ -60,8 +60,7 @@ pub enum DurationForm {
     Micros,
 }
 
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct PrintArgs {
     /// End each line with a running checksum, and add a closing line, so that `pasc verify` can check the output
     #[arg(long)]
@@ -76,15 +75,17 @@ pub struct PrintArgs {
     #[arg(long)]
     pub no_escape: bool,
 }
+settings!(PrintArgs: checksums, places, durations, no_escape);
 
 // The keys of an `[output]` table, besides `file`.
-#[derive(Args, Clone, PartialEq)]
+#[derive(Args, Clone, Default, PartialEq)]
 pub(crate) struct OutputArgs {
     #[arg(long, value_enum)]
     pub format: Option<Format>,
     #[command(flatten)]
     pub print: PrintArgs,
 }
+settings!(OutputArgs: format, print);
 
 impl PrintArgs {
     pub(crate) fn looks(&self, programs: &[&Program]) -> Result<Looks, Failed> {
@@ -92,8 +93,9 @@ impl PrintArgs {
         for text in &self.places {
             let (field, count) = super::by_field(text);
             let Ok(count @ ..=MAX_PLACES) = count.parse() else {
-                return Err(Failed::usage(format!(
-                    "`--places`: expected a number from 0 to {MAX_PLACES}, found `{count}`"
+                return Err(Failed::usage(phrase!(
+                    "{}: expected a number from 0 to {MAX_PLACES}, found `{count}`",
+                    option("places")
                 ))
                 .about("places", text));
             };

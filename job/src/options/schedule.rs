@@ -1,12 +1,11 @@
 //! The options that decide which inputs a program gets besides the records, and when.
 
+use super::settings::settings;
 use clap::{Args, ValueEnum};
-use serde::Serialize;
 
 const HEADING: &str = "Trace options";
 
-#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum, Serialize)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Clone, Copy, PartialEq, Eq, Debug, ValueEnum)]
 pub enum TimersBy {
     /// Replay the trace exactly: only its lines fire timers and deliver messages to `self`
     Trace,
@@ -14,15 +13,13 @@ pub enum TimersBy {
     Auto,
 }
 
-#[derive(Args, Serialize, Clone, Default, PartialEq)]
-#[serde(rename_all = "kebab-case")]
+#[derive(Args, Clone, Default, PartialEq)]
 pub struct ScheduleArgs {
     /// Fire timers and handle messages to `self`, as every run does
     #[arg(long, help_heading = HEADING)]
-    #[serde(skip)]
     pub as_service: bool,
     /// Let this much time pass after the last input, such as `1h`
-    #[arg(long, value_name = "DURATION", conflicts_with = "timers", help_heading = HEADING)]
+    #[arg(long, value_name = "DURATION", help_heading = HEADING)]
     pub advance: Option<String>,
     /// When to fire timers [default: `trace` if the trace has lines for timers, and otherwise `auto`]
     #[arg(long, value_enum, value_name = "WHEN", help_heading = HEADING)]
@@ -31,3 +28,4 @@ pub struct ScheduleArgs {
     #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     pub until: Option<u64>,
 }
+settings!(ScheduleArgs: as_service, advance, timers, until);

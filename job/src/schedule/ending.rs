@@ -5,6 +5,8 @@ use super::next::Phase;
 use crate::plan::Delivery;
 use pasc_console::report::count_grouped;
 use pasc_traces::doubt::Cause;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, setting};
 use pasc_traces::spelling::times;
 use pasc_vm::timer::Order;
 
@@ -14,9 +16,10 @@ impl Schedule<'_> {
             self.doubt(Cause::Late, self.timeline.all_late());
         }
         if let Ok(count @ 1..) = u64::try_from(self.undelivered) {
-            let text = format!(
-                "the trace is replayed exactly, and has no line for {} to `self`; add the lines, or remove `--timers trace` and all lines for timers and from `self`",
-                count_grouped(count, "message")
+            let messages = count_grouped(count, "message");
+            let text = phrase!(
+                "the trace is replayed exactly, and has no line for {messages} to `self`; add the lines, or remove {} and all lines for timers and from `self`",
+                setting("timers", "trace")
             );
             self.doubt(Cause::Undelivered, text);
         }
@@ -24,8 +27,9 @@ impl Schedule<'_> {
             && !self.plan.keeps_timers
             && let Some(timers) = self.pending_timers()
         {
-            let text = format!(
-                "{timers}\n   = do its work in `on end` and `cancel` it there, or let time pass with `--advance DURATION`"
+            let text = phrase!(
+                "{timers}\n   = do its work in `on end` and `cancel` it there, or let time pass with {}",
+                setting("advance", "DURATION")
             );
             self.doubt(Cause::PendingTimer, text);
         }
@@ -47,10 +51,10 @@ impl Schedule<'_> {
     }
 
     /// What is worth knowing, but no reason for doubt.
-    pub(crate) fn notes(&self) -> Vec<String> {
+    pub(crate) fn notes(&self) -> Vec<Phrase> {
         let mut notes = Vec::new();
         if self.timeline.late > 0 && self.is_late_doubtful != Some(true) {
-            notes.push(format!("note: {}", self.timeline.all_late()));
+            notes.push(phrase!("note: {}", self.timeline.all_late()));
         }
         let plan = self.plan;
         let timers = self.waiting_timers() as u64;
@@ -62,10 +66,8 @@ impl Schedule<'_> {
             && !plan.keeps_timers
             && timers > 0
         {
-            notes.push(format!(
-                "note: the run ended with {} still set; `--advance DURATION` lets time pass after the last input",
-                count_grouped(timers, "timer")
-            ));
+            let timers = count_grouped(timers, "timer");
+            notes.push(phrase!("note: the run ended with {timers} still set; {} lets time pass after the last input", setting("advance", "DURATION")));
         }
         notes
     }

@@ -18,6 +18,7 @@ use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase::Phrase;
 use pasc_traces::{Problem, Record, Whose};
 use pasc_vm::process::Statistics;
 use pasc_vm::program::HandlerKind;
@@ -206,7 +207,7 @@ impl<'a> Schedule<'a> {
 
     /// The next action reports it.
     #[cold]
-    pub(crate) fn doubt(&mut self, cause: Cause, text: String) {
+    pub(crate) fn doubt(&mut self, cause: Cause, text: impl Into<Phrase>) {
         self.feed.doubts.push_back(Doubt::new(cause, text));
     }
 }

@@ -57,7 +57,7 @@ impl Schedule<'_> {
                             "{}: a file cannot send the end of the input",
                             self.feed.place()
                         );
-                        return Ok(self.skip_or_stop(Problem::Malformed(text)));
+                        return Ok(self.skip_or_stop(Problem::Malformed(text.into())));
                     }
                     Ok(Step::Record(process, ())) => self.hold(Some(process))?,
                     Ok(Step::End) => self.hold(None)?,
@@ -155,7 +155,7 @@ impl Schedule<'_> {
                 if self
                     .plan
                     .policy
-                    .allows(&Doubt::new(Cause::Malformed, &text)) =>
+                    .allows(&Doubt::new(Cause::Malformed, text.clone())) =>
             {
                 self.counts.malformed += 1;
                 Action::Doubt(Doubt::new(Cause::Malformed, text).into())

@@ -7,6 +7,8 @@ use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::Whose;
 use pasc_traces::doubt::Cause;
+use pasc_traces::phrase;
+use pasc_traces::phrase::setting;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Handled;
@@ -75,9 +77,10 @@ impl<'a> Schedule<'a> {
 
     #[cold]
     fn doubt_clock(&mut self) {
-        let text = format!(
-            "{}: the program reads `now`, but no input has a time; name its column with `--time-field COLUMN`",
-            self.place()
+        let place = self.place();
+        let text = phrase!(
+            "{place}: the program reads `now`, but no input has a time; name its column with {}",
+            setting("time-field", "COLUMN")
         );
         self.doubt(Cause::NoTime, text);
     }

@@ -8,8 +8,10 @@ use crate::feed::Feed;
 use crate::options::schedule::TimersBy;
 use crate::plan::Plan;
 use crate::read::Step;
-use pasc_console::exit::Failed;
+use pasc_console::exit::{Code, Failed};
 use pasc_host::timers::Timers;
+use pasc_traces::phrase;
+use pasc_traces::phrase::setting;
 use pasc_traces::{Problem, Record};
 use pasc_vm::frame::Frame;
 
@@ -90,10 +92,14 @@ impl Schedule<'_> {
             self.seen.timers && !known.timers || self.seen.own_messages && !known.own_messages
         };
         if self.recorded.is_some_and(is_news) {
-            return Err(Failed::io(format!(
-                "{}: this trace has its own timers or messages to `self`, but the run has supplied some already; add `--timers trace`, or read it from a file",
-                self.feed.place()
-            )));
+            let place = self.feed.place();
+            return Err(Failed::new(
+                Code::Io,
+                phrase!(
+                    "{place}: this trace has its own timers or messages to `self`, but the run has supplied some already; add {}, or read it from a file",
+                    setting("timers", "trace")
+                ),
+            ));
         }
         Ok(())
     }

@@ -3,6 +3,8 @@
 use crate::feed::{Feed, Position};
 use crate::plan::Plan;
 use pasc_console::report::count_grouped;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::spelling::times;
 
 /// A bare number from 1990 on is taken for a date.
@@ -79,37 +81,42 @@ impl Timeline {
     }
 
     /// Describes the feed's last record, which is late.
-    pub(super) fn last_late(&self, feed: &Feed) -> String {
-        let (delay, place) = (&self.last_delay, feed.place());
-        format!(
-            "{place}: this record is {} older than an earlier one, so it would run at the wrong time{}",
-            times::length(*delay),
+    pub(super) fn last_late(&self, feed: &Feed) -> Phrase {
+        let (delay, place) = (times::length(self.last_delay), feed.place());
+        phrase!(
+            "{place}: this record is {delay} older than an earlier one, so it would run at the wrong time{}",
             self.advice()
         )
     }
 
     /// Describes all late records, after they have run.
-    pub(super) fn all_late(&self) -> String {
+    pub(super) fn all_late(&self) -> Phrase {
         let (delay, place) = &self.latest;
-        format!(
-            "{} came late and ran at the latest time so far; the longest delay was {}, at {place}{}",
-            count_grouped(self.late, "input"),
-            times::length(*delay),
+        let (inputs, delay) = (count_grouped(self.late, "input"), times::length(*delay));
+        phrase!(
+            "{inputs} came late and ran at the latest time so far; the longest delay was {delay}, at {place}{}",
             self.advice()
         )
     }
 
-    fn advice(&self) -> &'static str {
+    fn advice(&self) -> Phrase {
         if self.precedes_state {
-            "\n   = the state has newer records; to count the files in order, go back to an earlier state"
+            "\n   = the state has newer records; to count the files in order, go back to an earlier state".into()
         } else if self.falls > 3 * self.rises {
-            "\n   = the newest records seem to come first; `--order newest-first` puts them in order"
+            phrase!(
+                "\n   = the newest records seem to come first; {} puts them in order",
+                setting("order", "newest-first")
+            )
         } else if self.has_overlap {
-            "\n   = to merge inputs by time, put them next to each other, and give each an `--order`, such as `--order time`"
+            phrase!(
+                "\n   = to merge inputs by time, put them next to each other, and give each an {}, such as {}",
+                option("order"),
+                setting("order", "time")
+            )
         } else if self.now > self.start || self.falls > 0 {
-            "\n   = `--order time` sorts the records"
+            phrase!("\n   = {} sorts the records", setting("order", "time"))
         } else {
-            ""
+            Phrase::default()
         }
     }
 }

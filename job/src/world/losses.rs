@@ -9,6 +9,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_host::guard::Damaged;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::literal::error_text;
+use pasc_traces::phrase;
+use pasc_traces::phrase::Phrase;
 use pasc_vm::error::{ErrorCode, Refusal};
 use pasc_vm::extension::observer;
 use pasc_vm::limits::Limits;
@@ -19,7 +21,7 @@ impl World<'_> {
     /// Fails the run, or warns.
     pub fn doubt(&mut self, doubt: &Doubt) -> Result<(), Failed> {
         if agreed(&mut self.sides, "a doubt", |side| side.judge(doubt))? {
-            self.tell(format!("warning: {}", doubt.text))?;
+            self.tell(phrase!("warning: {}", doubt.text))?;
         }
         Ok(())
     }
@@ -52,14 +54,9 @@ impl World<'_> {
                 Doubt::new(Cause::Refused, text)
             }
             Rejection::Failed(error) => {
+                let mut text = Phrase::from(format!("{place}: {}", error_text(error)));
+                text += limits::advice(error.code, limits).unwrap_or_default();
                 if self.schedule().is_end_of_job() {
-                    let advice =
-                        limits::advice(error.code, limits).map(|advice| format!("\n   = {advice}"));
-                    let text = format!(
-                        "{place}: {}{}",
-                        error_text(error),
-                        advice.unwrap_or_default()
-                    );
                     // No setting accepts this, because the whole report would be missing.
                     return agreed(&mut self.sides, "a doubt", |side| {
                         side.tally.add(Cause::Failed);
@@ -76,16 +73,7 @@ impl World<'_> {
                         .for_each(|side| side.tally.count(Cause::Failed));
                     return Ok(());
                 }
-                let advice = limits::advice(error.code, limits);
-                let advice = advice.map(|advice| format!("\n   = {advice}"));
-                Doubt::new(
-                    Cause::Failed,
-                    format!(
-                        "{place}: {}{}",
-                        error_text(error),
-                        advice.unwrap_or_default()
-                    ),
-                )
+                Doubt::new(Cause::Failed, text)
             }
         };
         let is_shown = agreed(&mut self.sides, "a doubt", |side| {
@@ -108,7 +96,7 @@ impl World<'_> {
             } else {
                 "error"
             };
-            self.tell(format!("{severity}: {}", doubt.text))?;
+            self.tell(phrase!("{severity}: {}", doubt.text))?;
         }
         Ok(())
     }
@@ -120,8 +108,11 @@ impl World<'_> {
         limits: &Limits,
     ) -> Result<(), Failed> {
         let place = self.schedule().place();
-        let mut text = format!("{place}: an `attempt` skipped its work, because {code}");
-        text.extend(limits::advice(code, limits).map(|advice| format!("\n   = {advice}")));
+        let advice = limits::advice(code, limits).unwrap_or_default();
+        let text = phrase!(
+            "{place}: an `attempt` skipped its work, because {code}{}",
+            advice
+        );
         self.doubt(&Doubt::new(Cause::CaughtLimit, text))
     }
 
@@ -140,7 +131,7 @@ impl World<'_> {
                 for invariant in invariants(member.whose.program) {
                     let found = check_invariant(machine, invariant, &limits);
                     if let Some(doubt) = found.map_err(|failure| ended(&place, &failure))? {
-                        doubts.push(Doubt::new(doubt.cause, format!("{place}, {}", doubt.text)));
+                        doubts.push(Doubt::new(doubt.cause, phrase!("{place}, {}", doubt.text)));
                     }
                 }
             }
@@ -163,19 +154,22 @@ pub fn check_invariant(
 ) -> Result<Option<Doubt>, Failure> {
     let (cause, problem) = match observer::collect(|| machine.vm.probe(invariant)).0 {
         Ok((Some(1), _)) => return Ok(None),
-        Ok(_) => (Cause::BrokenInvariant, "does not hold".to_owned()),
+        Ok(_) => (Cause::BrokenInvariant, "does not hold".into()),
         Err(Failure::Error(error)) => match limits::advice(error.code, limits) {
-            Some(advice) => (
-                Cause::UncheckedInvariant,
-                format!("is no longer checked: {}\n   = {advice}", error.code),
-            ),
-            None => (Cause::BrokenInvariant, format!("fails with {error}")),
+            Some(advice) => {
+                let code = error.code;
+                (
+                    Cause::UncheckedInvariant,
+                    phrase!("is no longer checked: {code}{}", advice),
+                )
+            }
+            None => (Cause::BrokenInvariant, phrase!("fails with {error}")),
         },
         Err(failure) => return Err(failure),
     };
     let name = &machine.whose.program.handlers[invariant.0 as usize].name;
     Ok(Some(Doubt::new(
         cause,
-        format!("the invariant \"{name}\" {problem}"),
+        phrase!("the invariant \"{name}\" {}", problem),
     )))
 }

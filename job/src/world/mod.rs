@@ -45,6 +45,8 @@ use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
 use pasc_traces::Problem;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, setting};
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Failure, Handled};
 use side::Side;
@@ -116,7 +118,7 @@ impl<'a> World<'a> {
             match self.next_action()? {
                 Action::Run { .. } => self.run_input(watcher)?,
                 Action::Nothing => {}
-                Action::Doubt(doubt) => self.tell(format!("warning: {}", doubt.text))?,
+                Action::Doubt(doubt) => self.tell(phrase!("warning: {}", doubt.text))?,
                 Action::Stop(problem) => return self.stop_reading(*problem),
                 Action::End => break,
             }
@@ -164,15 +166,17 @@ impl<'a> World<'a> {
         if let Problem::Malformed(text) = &problem {
             let mut advice = parser.and_then(Parser::advice);
             if schedule.feed.source().options.is_foreign() {
-                advice =
-                    Some("`--malformed-as MESSAGE` passes such records to the program".to_owned());
+                advice = Some(phrase!(
+                    "{} passes such records to the program",
+                    setting("malformed-as", "MESSAGE")
+                ));
             }
-            let mut advice = advice.map(|advice| format!("\n   = {advice}"));
-            advice.get_or_insert_default().extend(unconfirmed(parser));
-            let doubt = Doubt::new(
-                Cause::Malformed,
-                format!("{text}{}", advice.unwrap_or_default()),
-            );
+            let mut text = text.clone();
+            if let Some(advice) = advice {
+                text += phrase!("\n   = {}", advice);
+            }
+            text += unconfirmed(parser).unwrap_or_default();
+            let doubt = Doubt::new(Cause::Malformed, text);
             self.doubt(&doubt)?;
         }
         Err(skippable(problem, self.schedule().feed.parser()))
@@ -356,9 +360,9 @@ impl<'a> World<'a> {
     }
 
     /// Prints a line for people, after the outputs that came before it.
-    pub fn tell(&self, text: String) -> Result<(), Failed> {
+    pub fn tell(&self, text: impl Into<Phrase>) -> Result<(), Failed> {
         let flushed = self.flush();
-        say(self.schedule().plan.policy.respell(text));
+        say(text.into().worded(self.schedule().plan.policy.wording));
         flushed
     }
 

@@ -8,6 +8,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
 use pasc_console::report::{clear_progress, say};
 use pasc_host::guard::Damaged;
+use pasc_traces::phrase;
+use pasc_traces::phrase::setting;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
@@ -68,18 +70,11 @@ impl<'a> World<'a> {
                     .err(),
             );
         }
-        for failed in &mut failures {
-            failed.text = self
-                .schedule()
-                .plan
-                .policy
-                .respell(std::mem::take(&mut failed.text));
-        }
         // Each write to a full disk fails in the same way.
         failures.dedup();
         let codes = failures
             .iter()
-            .map(Failed::report)
+            .map(|failed| failed.report_in(self.schedule().plan.policy.wording))
             .chain(self.sides.iter().map(Side::code));
         let mut code = codes.fold(self.code, Code::max);
         if failures.iter().any(|failed| self.is_real_damage(failed)) {
@@ -156,15 +151,18 @@ impl<'a> World<'a> {
         let channels = side.results.iter().chain([&side.stdout]);
         notes.extend(channels.filter_map(|channel| channel.printer.note()));
         if code == Code::Done && side.stdout.printer.lacks_header() && side.results.is_empty() {
-            notes.push("note: nothing was sent, so the CSV has no header; with `--only MESSAGE`, it always has one".to_owned());
+            notes.push(phrase!(
+                "note: nothing was sent, so the CSV has no header; with {}, it always has one",
+                setting("only", "MESSAGE")
+            ));
         }
         if schedule.counts.malformed > 0
             && let Some(advice) = schedule.feed.parser().and_then(Parser::advice)
         {
-            notes.push(format!("note: {advice}"));
+            notes.push(phrase!("note: {}", advice));
         }
         for note in notes {
-            say(schedule.plan.policy.respell(note));
+            say(note.worded(schedule.plan.policy.wording));
         }
     }
 

@@ -35,9 +35,9 @@ pub fn run<'a>(
     let [plan, _] = plans;
     let drafts = results::drafts(plans)?;
     let out = prompt::Shared::new(Standard::unlocked());
-    let respell = |failed: Failed| Failed::new(failed.code, plan.policy.respell(failed.text));
+    let worded = |failed: Failed| Failed::new(failed.code, failed.text.worded(plan.policy.wording));
     let share = Arc::new(prompt::Share::of(plan.reading.files()));
-    let sides = open_sides(plans, &out, &share).map_err(respell)?;
+    let sides = open_sides(plans, &out, &share).map_err(worded)?;
     let machines = start_machines(plan, start.image);
     // The lanes have verified their copies of the first plan's programs and options.
     for (first, second) in plan.subjects.iter().zip(&plans[1].subjects) {
@@ -48,7 +48,7 @@ pub fn run<'a>(
             return Err(Damaged("the program or one of its options").into());
         }
     }
-    let machines = machines.map_err(respell)?;
+    let machines = machines.map_err(worded)?;
     let mut watcher = watch()?;
     let mut world = World {
         sides,

@@ -7,6 +7,7 @@ use crate::schedule::Schedule;
 use pasc_console::exit::{Code, Failed};
 use pasc_host::sides::on_second_core;
 use pasc_traces::Record;
+use pasc_traces::phrase::Phrase;
 use pasc_vm::error::{Refusal, RuntimeError};
 use pasc_vm::process::{Failure, Handled};
 
@@ -129,7 +130,7 @@ impl<'a> World<'a> {
     }
 
     /// A failure that the watcher has found in the state.
-    pub fn violated(&mut self, text: String) -> Failed {
+    pub fn violated(&mut self, text: impl Into<Phrase>) -> Failed {
         for side in &mut self.sides {
             side.schedule.has_failed = true;
         }

@@ -179,7 +179,7 @@ impl Environment for ThisMachine {
     fn placement(&self, plan: &Plan, node: usize) -> io::Result<Option<Placement>> {
         let endpoint = plan
             .endpoint(node)
-            .map_err(|failed| io::Error::other(failed.text))?;
+            .map_err(|failed| io::Error::other(failed.text.plain()))?;
         let mut status = remote::status(&endpoint)?;
         let placement = status.get_mut("placement").map(serde_json::Value::take);
         Ok(placement.map(serde_json::from_value).transpose()?)
@@ -193,7 +193,7 @@ impl Environment for ThisMachine {
     ) -> io::Result<Box<dyn Read>> {
         let endpoint = plan
             .endpoint(node)
-            .map_err(|failed| io::Error::other(failed.text))?;
+            .map_err(|failed| io::Error::other(failed.text.plain()))?;
         let target = format!("{TARGET}?{}", wait.as_millis());
         Ok(Box::new(endpoint.get(&target, wait + PATIENCE)?))
     }

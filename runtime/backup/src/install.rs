@@ -183,7 +183,7 @@ impl<'e, 'p> Installer<'e, 'p> {
                 .pending
                 .iter()
                 .map(|(node, _)| self.plan.members.nodes[*node].as_str());
-            failed.text += &format!(
+            failed.text += format!(
                 "\nThe restore of {} is unfinished. It is safe to repeat it with `--replace`",
                 Vec::from_iter(names).join(", ")
             );
@@ -398,7 +398,7 @@ fn explain(source: &Path, error: Error) -> Failed {
 fn unwritable(directory: &Place, error: &io::Error) -> Failed {
     let mut failed = Failed::write(directory.path.display(), error);
     if is_full(error) {
-        failed.text += &aside::describe(&aside::list(&directory.files()));
+        failed.text += aside::describe(&aside::list(&directory.files()));
     }
     failed
 }

@@ -71,7 +71,7 @@ pub(crate) fn prepare_twice<T>(
     prepare: impl Fn() -> Result<(Offline, T), Failed>,
 ) -> Result<(Offline, T), Failed> {
     let first = prepare()?.0.summary().map_err(damaged)?;
-    let mut second = prepare().map_err(|failed| damaged_by(&failed.text))?;
+    let mut second = prepare().map_err(|failed| damaged_by(failed.text.plain()))?;
     second.0.expect(first).map_err(damaged)?;
     Ok(second)
 }

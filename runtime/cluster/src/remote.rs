@@ -103,7 +103,10 @@ pub fn from_json(
     };
     let line = with_sender().map_err(|error| wrong(error.to_string()))?;
     let mut codec = jsonl::Codec::new(Whose { program, own: to });
-    match codec.read(line.as_bytes()).map_err(wrong)? {
+    match codec
+        .read(line.as_bytes())
+        .map_err(|why| wrong(why.to_string()))?
+    {
         Some(record) => Ok(record.frame),
         None => Err(wrong("it is empty".to_owned())),
     }

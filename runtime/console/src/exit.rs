@@ -3,6 +3,7 @@
 use crate::report::say;
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
+use pasc_traces::phrase::{Phrase, Wording};
 use pasc_traces::{Problem, Unusable, is_from_system, reason};
 use std::fmt::Display;
 use std::io;
@@ -40,7 +41,7 @@ pub struct Failed {
     /// The exit code.
     pub code: Code,
     /// The message, without the prefix `error: `.
-    pub text: String,
+    pub text: Phrase,
     /// See [`is_from_system`].
     is_from_system: bool,
     /// What is wrong in the description of a job, so that its file can name the line.
@@ -70,7 +71,7 @@ impl Failed {
     }
 
     /// A failure with any code.
-    pub fn new(code: Code, text: impl Into<String>) -> Failed {
+    pub fn new(code: Code, text: impl Into<Phrase>) -> Failed {
         Failed {
             code,
             text: text.into(),
@@ -81,7 +82,12 @@ impl Failed {
 
     /// Prints the failure and returns its code.
     pub fn report(&self) -> Code {
-        say(format!("error: {}", self.text));
+        self.report_in(Wording::Options)
+    }
+
+    /// Like [`Failed::report`], for a user who writes settings in this way.
+    pub fn report_in(&self, wording: Wording) -> Code {
+        say(format!("error: {}", self.text.worded(wording)));
         self.code
     }
 
@@ -91,7 +97,7 @@ impl Failed {
     }
 
     /// Wrong arguments.
-    pub fn usage(text: impl Into<String>) -> Failed {
+    pub fn usage(text: impl Into<Phrase>) -> Failed {
         Failed::new(Code::Usage, text)
     }
 
@@ -127,7 +133,7 @@ impl From<Unusable> for Failed {
     fn from(unusable: Unusable) -> Failed {
         Failed {
             is_from_system: unusable.is_from_system(),
-            ..Failed::new(Code::Io, unusable.to_string())
+            ..Failed::new(Code::Io, unusable.text)
         }
     }
 }

@@ -1,5 +1,7 @@
 //! Reasons why the result of a run may be incomplete or wrong. Readers and the driver raise them, and the run decides whether they fail it.
 
+use crate::phrase::Phrase;
+
 macro_rules! causes {
     ($($(#[$meaning:meta])* $variant:ident = $name:literal, $effect:literal;)*) => {
         /// The kind of a doubt. Each is narrow, because a false alarm teaches people to allow everything.
@@ -101,11 +103,11 @@ causes! {
 pub struct Doubt {
     pub cause: Cause,
     /// What happened, and which setting removes the cause. If it is about a file, it starts with `FILE` or `FILE:LINE`.
-    pub text: String,
+    pub text: Phrase,
 }
 
 impl Doubt {
-    pub fn new(cause: Cause, text: impl Into<String>) -> Doubt {
+    pub fn new(cause: Cause, text: impl Into<Phrase>) -> Doubt {
         Doubt {
             cause,
             text: text.into(),

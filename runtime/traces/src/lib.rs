@@ -22,6 +22,7 @@ pub mod near;
 pub mod notation;
 pub mod numbers;
 pub mod options;
+pub mod phrase;
 pub mod plan;
 pub mod random;
 pub mod record;
@@ -32,6 +33,7 @@ pub mod text;
 pub mod time;
 pub mod unusable;
 
+pub use phrase::Phrase;
 pub use record::{MAX_TIME, Record, Whose};
 pub use records::objects::Objects;
 pub use summed::Output;

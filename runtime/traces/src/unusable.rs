@@ -1,23 +1,34 @@
 //! Files that cannot be used, in words for people.
 
+use crate::phrase;
+use crate::phrase::{Phrase, option};
 use std::fmt::Display;
 use std::io;
 use std::path::Path;
 
 /// Why a file, or a place in it, cannot be used: `NAME: PROBLEM`.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
-#[error("{text}")]
+#[error("{}", text.plain())]
 pub struct Unusable {
-    text: String,
+    pub text: Phrase,
     is_from_system: bool,
 }
 
 impl Unusable {
     /// A file that cannot be used as it is.
-    pub fn file(name: impl Display, problem: impl Display) -> Unusable {
-        let text = format!("{name}: {problem}");
+    pub fn file(name: impl Display, problem: impl Into<Phrase>) -> Unusable {
+        let problem = problem.into();
         Unusable {
-            text,
+            text: phrase!("{name}: {}", problem),
+            is_from_system: false,
+        }
+    }
+
+    /// A setting that does not fit the program.
+    pub fn setting(name: &str, problem: impl Into<Phrase>) -> Unusable {
+        let problem = problem.into();
+        Unusable {
+            text: phrase!("{}: {}", option(name), problem),
             is_from_system: false,
         }
     }
@@ -25,12 +36,24 @@ impl Unusable {
     /// A file that could not be read.
     pub fn read(name: impl Display, error: &io::Error) -> Unusable {
         if error.kind() == io::ErrorKind::FileTooLarge {
-            return Unusable::file(name, error);
+            return Unusable::file(name, described(error));
         }
         Unusable {
             is_from_system: is_from_system(error),
-            ..Unusable::file(name, format_args!("cannot be read: {}", reason(error)))
+            ..Unusable::file(name, phrase!("cannot be read: {}", described(error)))
         }
+    }
+
+    /// An error of reading that keeps its phrase for [`Unusable::read`].
+    pub fn io_error(kind: io::ErrorKind, text: Phrase) -> io::Error {
+        let is_from_system = false;
+        io::Error::new(
+            kind,
+            Unusable {
+                text,
+                is_from_system,
+            },
+        )
     }
 
     /// See [`is_from_system`].
@@ -74,12 +97,21 @@ pub fn reason(error: &io::Error) -> String {
     }
 }
 
+/// Like [`reason`], for an error that may come from [`Unusable::io_error`].
+fn described(error: &io::Error) -> Phrase {
+    let own = error
+        .get_ref()
+        .and_then(|inner| inner.downcast_ref::<Unusable>())
+        .map(|it| &it.text);
+    own.cloned().unwrap_or_else(|| reason(error).into())
+}
+
 /// Why there is no next record.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Problem {
     /// This one is malformed; the next may be read.
-    #[error("{0}")]
-    Malformed(String),
+    #[error("{}", .0.plain())]
+    Malformed(Phrase),
     /// Nothing further can be read.
     #[error("{0}")]
     Broken(Unusable),

@@ -62,7 +62,9 @@ impl<'a> Replacement<'a> {
             match as_member() {
                 Ok(member) if has_certificates || member.is_protected() => return Ok(member),
                 other => {
-                    let why = other.err().map_or(UNPROTECTED.to_owned(), |it| it.text);
+                    let why = other
+                        .err()
+                        .map_or(UNPROTECTED.to_owned(), |it| it.text.to_string());
                     let warning = format!("running standalone, without `reconfig`: {why}");
                     zoo_cfg.warnings.push(warning);
                 }

@@ -332,3 +332,17 @@ fn a_new_project_runs_further_traces_and_ignores_other_tables() {
     );
     assert_has(&desk.must("test adder --all").err, "2 traces passed");
 }
+
+#[test]
+fn keys_that_are_data_stay_out_of_the_program() {
+    let record =
+        |name| format!("{{\"owed\":{{\"{name}\":1}},\"mail\":{{\"ann@example.org\":2}}}}\n");
+    let sample = ["ann", "bob", "cyd"].map(record).concat();
+    let project = project(
+        "sample_keys",
+        &sample,
+        "",
+        &["owed: map<text,", "mail: map<text,"],
+    );
+    assert!(!project.text("totals.pasc").contains("ann"));
+}

@@ -15,6 +15,15 @@ fn a_mistake_gets_its_line_and_its_cause() {
         ("advance = 'soon'", "", 2, "a duration"),
         ("until = 3", "", 2, "incomplete"),
         ("seed = ", "", 2, "seed ="),
+        ("seed = -1", "", 2, "`seed`: expected a whole number"),
+        ("timers = 'trase'", "", 2, "did you mean `trace`"),
+        (
+            "",
+            "type-field = 'kind'",
+            6,
+            "`type-field` cannot be used with `as`",
+        ),
+        ("", "footer = ''", 6, "the start of a line"),
         ("", "time_field = 'day'", 6, "did you mean `time-field`"),
         ("", "no-header = 'yes'", 6, "`true` or `false`"),
         ("", "footer = ['a', 'b']", 6, "a text in quotes"),
@@ -188,4 +197,31 @@ fn an_error_names_the_line_of_the_setting_that_counts() {
     desk.fails("run --limit instructions=9000", 2, &["pasc.toml:2: "]);
     desk.fails("run --limit outputs=y", 2, &["error: the limit `outputs`"]);
     desk.must("run --limit outputs=9");
+}
+
+#[test]
+fn hints_name_keys_and_leave_the_text_of_a_file_alone() {
+    let desk = Desk::sums("hints");
+    desk.write("pay.csv", "who,amount\nann,1.5\n--order time\n");
+    let error = desk.pasc("run").err;
+    assert_has(
+        &error,
+        "in `--order time`; if the table ends here, add `footer = \"TEXT\"`",
+    );
+    let error = desk.pasc("run main.pasc --trace pay.csv --as Pay").err;
+    assert_has(
+        &error,
+        "in `--order time`; if the table ends here, add `--footer TEXT`",
+    );
+}
+
+#[test]
+fn a_value_with_an_equals_sign_replaces_another() {
+    let desk = Desk::sums("equals");
+    desk.set(&format!(
+        "footer = 'a=1'\n{INPUT}footer = 'sum=3'\n{OUTPUTS}"
+    ));
+    desk.write("pay.csv", format!("{PAYMENTS}sum=3.8\n"));
+    desk.must("run");
+    assert_eq!(desk.text("totals.csv"), TOTALS);
 }

@@ -113,9 +113,16 @@ impl Settings {
             Ok(()) => report.scrub(&mut host),
             Err(Halt::Stopped(_, failure)) => report.add(input, Kind::Trap, failure.to_string()),
             Err(Halt::Trace(problem)) => return Err(problem.to_string()),
-            Err(Halt::Other(failed)) => return Err(failed.text),
+            Err(Halt::Other(failed)) => return Err(failed.text.to_string()),
         }
-        report.notes = replay.schedule.feed.remarks().lines;
+        report.notes = replay
+            .schedule
+            .feed
+            .remarks()
+            .lines
+            .iter()
+            .map(ToString::to_string)
+            .collect();
         Ok(report)
     }
 
@@ -132,7 +139,7 @@ impl Settings {
         while !report.is_full() && !report.has_failed {
             let has_ended = replay.advance()?.is_none();
             if let Some(doubt) = replay.doubts.first() {
-                report.add(*input, Kind::Error, doubt.text.clone());
+                report.add(*input, Kind::Error, doubt.text.to_string());
                 break;
             }
             let schedule = &replay.schedule;

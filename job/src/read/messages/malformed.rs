@@ -4,6 +4,8 @@ use super::find_message;
 use crate::read::records::Malformed;
 use pasc_traces::convert::{Context, Origin, Typed};
 use pasc_traces::options::FieldOptions;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, setting};
 use pasc_traces::plan::Rules;
 use pasc_traces::plan::provenance::Fact;
 use pasc_traces::records::fields::Fields;
@@ -18,7 +20,7 @@ pub(super) struct MalformedAs {
 
 impl MalformedAs {
     /// Refuses a message that cannot be filled. `given` has the columns that the options name.
-    pub(super) fn new(program: &Program, name: &str, given: &Rules) -> Result<MalformedAs, String> {
+    pub(super) fn new(program: &Program, name: &str, given: &Rules) -> Result<MalformedAs, Phrase> {
         let types = &program.types;
         let message = find_message(program, name)?;
         let context = Context::of(program, Origin::Trace);
@@ -34,13 +36,14 @@ impl MalformedAs {
                 Some(fact) if holds(types, field.ty, fact) => options.columns.push((name, source)),
                 Some(fact) => {
                     let fitting = if fact == Fact::Line { "int" } else { "text" };
-                    return Err(format!(
+                    return Err(phrase!(
                         "`{name}` cannot hold `{source}`; declare it as `{fitting}`"
                     ));
                 }
                 None if context.is_required(message, index) => {
-                    return Err(format!(
-                        "nothing fills `{name}`; choose `@file`, `@line`, `@text` or `@reason`, as in `--column {name}=@text`, or give the field a default"
+                    return Err(phrase!(
+                        "nothing fills `{name}`; choose `@file`, `@line`, `@text` or `@reason`, as in {}, or give the field a default",
+                        setting("column", format!("{name}=@text"))
                     ));
                 }
                 None => {}
@@ -62,7 +65,7 @@ impl MalformedAs {
         let provenance = self.rules.provenance.get_mut();
         provenance.start_record(record.line, &record.text);
         file.clone_into(&mut provenance.file);
-        provenance.reason = record.reason;
+        provenance.reason = record.reason.plain().to_owned();
         let context = Context::of(program, Origin::Trace);
         Typed::new(&context, self.message, out)
             .open_record(&self.rules, &Fields::Listed(&[]))

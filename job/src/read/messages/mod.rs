@@ -8,6 +8,8 @@ use pasc_traces::convert::{Context, Origin, Typed, missing};
 use pasc_traces::line::record_name;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::options::Options;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option};
 use pasc_traces::plan::binding::{Tolerance, position};
 use pasc_traces::plan::choices::Choices;
 use pasc_traces::plan::path::Path;
@@ -116,13 +118,13 @@ impl<'p> Messages<'p> {
                 .as_ref()
                 .map(|name| find_message(whose.program, name))
                 .transpose()
-                .map_err(|why| Unusable::file("`--as`", why))?,
+                .map_err(|why| Unusable::setting("as", why))?,
             malformed_as: options
                 .malformed_as
                 .as_ref()
                 .map(|name| MalformedAs::new(whose.program, name, rules))
                 .transpose()
-                .map_err(|why| Unusable::file("`--malformed-as`", why))?,
+                .map_err(|why| Unusable::setting("malformed-as", why))?,
             takes_facts: facts.clone().next().is_some(),
             takes_text: facts.any(|fact| fact == Fact::Text),
             last_time: 0,
@@ -187,7 +189,7 @@ impl<'p> Messages<'p> {
     }
 
     /// Starts a file. Fails if its `header` lacks a required field.
-    pub(crate) fn start_file(&mut self, rules: &Rules, header: &[String]) -> Result<(), String> {
+    pub(crate) fn start_file(&mut self, rules: &Rules, header: &[String]) -> Result<(), Phrase> {
         self.clock.start_file();
         self.choices = choices(&self.public);
         let single = [
@@ -229,7 +231,7 @@ impl<'p> Messages<'p> {
         rules: &Rules,
         found: &Scanned,
         input: &mut Record,
-    ) -> Result<bool, String> {
+    ) -> Result<bool, Phrase> {
         let fields = &found.fields;
         if self.takes_facts {
             let text = if self.takes_text { found.text } else { &[] };
@@ -248,13 +250,14 @@ impl<'p> Messages<'p> {
             _ => self.time(rules, fields)?,
         };
         let sender = match &mut self.sender_path {
-            Some(path) => path.require(fields, "--sender-field", &rules.clash)?.1,
+            Some(path) => path.require(fields, "sender-field", &rules.clash)?.1,
             None => SENDER.into(),
         };
         if sender.len() > MAX_ADDRESS_BYTES {
-            return Err(format!(
-                "`--sender-field`: {} is too long; an address has at most {MAX_ADDRESS_BYTES} bytes",
-                cited(&sender)
+            let sender = cited(&sender);
+            return Err(phrase!(
+                "{}: {sender} is too long; an address has at most {MAX_ADDRESS_BYTES} bytes",
+                option("sender-field")
             ));
         }
         self.body.clear();
@@ -262,13 +265,17 @@ impl<'p> Messages<'p> {
         let typed = Typed::new(&context, message, &mut self.body);
         let outcome = match &mut self.body_path {
             Some(path) => {
-                let (value, text) = path.require(fields, "--body-field", &rules.clash)?;
+                let (value, text) = path.require(fields, "body-field", &rules.clash)?;
                 typed.open_parts(rules, &text, value.parts)
             }
             None => typed.open_record(rules, fields),
         };
-        outcome.map_err(|mismatch| format!("{}{mismatch}", program.types.name(message)))?;
-        self.wrap(message, time, &sender, input).map(|()| true)
+        outcome.map_err(|mismatch| {
+            let name = program.types.name(message);
+            phrase!("{name}{}", mismatch.0)
+        })?;
+        self.wrap(message, time, &sender, input)?;
+        Ok(true)
     }
 
     /// The input for a malformed record, if an option names a message for it. It has the time of the input before it, or 0.
@@ -325,11 +332,11 @@ impl<'p> Messages<'p> {
     }
 
     #[inline(never)]
-    fn message(&mut self, rules: &Rules, fields: &Fields) -> Result<Option<TypeId>, String> {
+    fn message(&mut self, rules: &Rules, fields: &Fields) -> Result<Option<TypeId>, Phrase> {
         let Some(path) = &mut self.type_path else {
             return Ok(self.fixed);
         };
-        let (_, name) = path.require(fields, "--type-field", &rules.clash)?;
+        let (_, name) = path.require(fields, "type-field", &rules.clash)?;
         let chosen = self.choices.choose(&name, &rules.clash)?;
         let message = chosen.map(|index| self.public[index].1);
         if message.is_none() {
@@ -346,22 +353,25 @@ impl<'p> Messages<'p> {
     }
 
     #[inline(never)]
-    fn time(&mut self, rules: &Rules, fields: &Fields) -> Result<u64, String> {
+    fn time(&mut self, rules: &Rules, fields: &Fields) -> Result<u64, Phrase> {
         let Some((first, others)) = self.time_paths.split_first_mut() else {
             return Ok(0);
         };
-        let (value, start) = first.require(fields, "--time-field", &rules.clash)?;
+        let (value, start) = first.require(fields, "time-field", &rules.clash)?;
         let first = &first.text;
         let text = &mut self.time_text;
         start.as_ref().clone_into(text);
         for path in others {
             text.push(' ');
-            text.push_str(&path.require(fields, "--time-field", &rules.clash)?.1);
+            text.push_str(&path.require(fields, "time-field", &rules.clash)?.1);
         }
         let micros = self
             .clock
             .micros(value.raw, text.trim())
-            .map_err(|why| format!("{first}: {}", rules.explain(text, why)))?;
-        u64::try_from(micros).map_err(|_| format!("{first}: {} is before 1970, so it cannot be `now`; read it as a field, without `--time-field`", cited(text)))
+            .map_err(|why| phrase!("{first}: {}", rules.explain(text, why)))?;
+        u64::try_from(micros).map_err(|_| {
+let text = cited(text);
+phrase!("{first}: {text} is before 1970, so it cannot be `now`; read it as a field, without {}", option("time-field"))
+})
     }
 }

@@ -2,6 +2,8 @@
 
 use super::{FinishedFile, Parser, PresentFile, Source};
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::setting;
 
 /// Bounds the memory of a caller that takes no doubts. All other causes arise only a few times in a file.
 const MAX_WAITING_NO_HANDLER: usize = 10;
@@ -34,9 +36,10 @@ impl Parser<'_> {
             let fields = rules.take_never_present(&whose.program.types);
             if !fields.is_empty() && self.records > 0 && self.files.options.is_foreign() {
                 let fields = pasc_traces::brief(&fields.join("`, `"));
-                let text = format!(
-                    "{}: no record had `{fields}`; check the spelling, or name the column with `--column FIELD=COLUMN`",
-                    self.name
+                let name = &self.name;
+                let text = phrase!(
+                    "{name}: no record had `{fields}`; check the spelling, or name the column with {}",
+                    setting("column", "FIELD=COLUMN")
                 );
                 self.doubts.push_back(Doubt::new(Cause::AbsentKey, text));
             }
@@ -72,7 +75,7 @@ impl Parser<'_> {
                 self.doubts.extend(doubts.flatten());
             }
             if self.number == 0 && bytes > 0 {
-                self.notes.push(format!("note: {name} has no records"));
+                self.notes.push(phrase!("note: {name} has no records"));
             }
         }
         let envelope = Vec::from_iter(self.files.options.envelope());

@@ -4,6 +4,7 @@ use super::{Parser, Source, Step};
 use crate::read::Records;
 use crate::read::records::Malformed;
 use crate::read::stream::Stream;
+use pasc_traces::phrase;
 use pasc_traces::record::Record;
 use pasc_traces::unusable::{Problem, Unusable, shown};
 use std::path::Path;
@@ -66,7 +67,8 @@ impl Parser<'_> {
                 Ok(Step::Skipped)
             }
             Ok(Some(Err(record))) => {
-                let problem = Problem::Malformed(format!("{}: {}", self.place(), record.reason));
+                let place = self.place();
+                let problem = Problem::Malformed(phrase!("{place}: {}", record.reason));
                 self.pass_on(*record, input).ok_or(problem)
             }
             Ok(None) if records.is_in_footer() => Ok(Step::Skipped),

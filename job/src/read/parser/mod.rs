@@ -20,6 +20,8 @@ use pasc_traces::doubt::Doubt;
 use pasc_traces::frames::{self, Frames};
 use pasc_traces::jsonl;
 use pasc_traces::options::Options;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, setting};
 use pasc_traces::plan::Rules;
 use pasc_traces::record::{Record, Whose};
 use pasc_traces::records::objects::Objects;
@@ -78,7 +80,7 @@ impl Files {
 #[derive(Default)]
 pub struct Remarks {
     /// Notes for people.
-    pub lines: Vec<String>,
+    pub lines: Vec<Phrase>,
     /// The records whose type has no message.
     pub unhandled: u64,
     /// The empty values that got their field's default.
@@ -124,7 +126,7 @@ pub struct Parser<'p> {
     rules: Vec<Rules>,
     messages: Messages<'p>,
     /// About the files that are finished.
-    notes: Vec<String>,
+    notes: Vec<Phrase>,
     /// Whether this file has had a line that resembles one of a trace.
     resembles_trace: bool,
     /// Whether the last record may have got its CRC from the file.
@@ -298,12 +300,15 @@ impl<'p> Parser<'p> {
     }
 
     /// After a malformed line that seems to come from another system: how to read such lines.
-    pub(crate) fn advice(&self) -> Option<String> {
+    pub(crate) fn advice(&self) -> Option<Phrase> {
         if matches!(self.source, Some(Source::Jsonl(..))) && !self.resembles_trace {
-            return Some("if this is another system's file, such as CSV or JSON events, add `--as MESSAGE` to read each record as that message".to_owned());
+            return Some(phrase!(
+                "if this is another system's file, such as CSV or JSON events, add {} to read each record as that message",
+                setting("as", "MESSAGE")
+            ));
         }
         let name = self.fits_if_open.as_ref()?;
-        Some(format!(
+        Some(phrase!(
             "if the body comes from another system, declare `message {name} open`, which skips unknown fields and accepts more spellings"
         ))
     }
@@ -313,7 +318,7 @@ impl<'p> Parser<'p> {
         if let Some(Source::Foreign(records)) = &self.source {
             lines.extend(records.notes());
         }
-        lines.extend(self.messages.note());
+        lines.extend(self.messages.note().map(Phrase::from));
         Remarks {
             lines,
             unhandled: self.messages.unknown,
@@ -406,7 +411,7 @@ impl<'p> Parser<'p> {
                 let next = next.map(|record| record.map(|record| (self.receiver(&record), record)));
                 return next.map_err(|problem| match problem {
                     frames::Problem::Malformed(text) => {
-                        Problem::Malformed(format!("{}: {text}", self.place()))
+                        Problem::Malformed(format!("{}: {text}", self.place()).into())
                     }
                     frames::Problem::Read(error) => {
                         Problem::Broken(Unusable::read(self.place(), &error))
@@ -422,9 +427,12 @@ impl<'p> Parser<'p> {
         let Some(json) = json? else {
             return Ok(None);
         };
-        let malformed = |text| Problem::Malformed(format!("{}:{}: {text}", self.name, self.number));
-        let index = jsonl::receiver_of(&json, &self.processes).map_err(malformed)?;
-        let object = jsonl::object_of(json, objects.text.as_deref()).map_err(malformed)?;
+        let (name, line) = (&self.name, self.number);
+        let malformed = |text: Phrase| Problem::Malformed(phrase!("{name}:{line}: {}", text));
+        let index =
+            jsonl::receiver_of(&json, &self.processes).map_err(|text| malformed(text.into()))?;
+        let object = jsonl::object_of(json, objects.text.as_deref())
+            .map_err(|text| malformed(text.into()))?;
         self.resembles_trace |= jsonl::resembles_line(&object);
         let record = self.codecs[index]
             .take(&object, self.rules.get(index))

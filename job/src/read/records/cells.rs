@@ -4,6 +4,8 @@
 
 use super::{MAX_RECORD_BYTES, TableOptions};
 use memchr::{memchr, memchr2};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, switch};
 use pasc_traces::records::block::{BLOCK_BYTES, Block};
 use pasc_traces::records::fields::Row;
 use pasc_traces::records::members::MAX_MEMBERS;
@@ -245,25 +247,32 @@ impl Cells {
         self.cells[cell].start += 1;
     }
 
-    pub(super) fn explain(&self, flaw: Flaw) -> String {
-        let advice = self.advice_on_quotes();
+    pub(super) fn explain(&self, flaw: Flaw) -> Phrase {
+        let (advice, most) = (self.advice_on_quotes(), MAX_RECORD_BYTES >> 20);
         match flaw {
-            Flaw::StrayQuote => {
-                format!("a quote opens a cell here, but no quote closes that cell; {advice}")
-            }
-            Flaw::TooLong => format!(
-                "too large; a record has at most {} MiB, and a quote in this one is still open; {advice}",
-                MAX_RECORD_BYTES >> 20
+            Flaw::StrayQuote => phrase!(
+                "a quote opens a cell here, but no quote closes that cell; {}",
+                advice
             ),
-            Flaw::TooWide => format!("too large; a row has at most {MAX_MEMBERS} cells"),
+            Flaw::TooLong => phrase!(
+                "too large; a record has at most {most} MiB, and a quote in this one is still open; {}",
+                advice
+            ),
+            Flaw::TooWide => phrase!("too large; a row has at most {MAX_MEMBERS} cells"),
         }
     }
 
-    pub(super) fn advice_on_quotes(&self) -> &'static str {
+    pub(super) fn advice_on_quotes(&self) -> Phrase {
         if !self.has_backslashes && self.row().contains("\\\"") {
-            "if `\\\"` stands for a quote in this file, add `--backslash-escapes`"
+            phrase!(
+                "if `\\\"` stands for a quote in this file, add {}",
+                switch("backslash-escapes")
+            )
         } else {
-            "if quotes are ordinary characters in this file, add `--no-quotes`"
+            phrase!(
+                "if quotes are ordinary characters in this file, add {}",
+                switch("no-quotes")
+            )
         }
     }
 

@@ -1,5 +1,7 @@
 //! Detects the encoding of a table.
 
+use pasc_traces::phrase;
+use pasc_traces::phrase::setting;
 use pasc_traces::unusable::Unusable;
 use std::borrow::Cow;
 use std::fmt::Display;
@@ -20,8 +22,10 @@ impl Charset {
         place: impl Display,
     ) -> Result<Cow<'l, str>, Unusable> {
         self.decode(line).map_err(|problem| {
-            let text = format!(
-                "{problem}; name the encoding, as in `--encoding windows-1251` or `--encoding shift_jis`"
+            let text = phrase!(
+                "{problem}; name the encoding, as in {} or {}",
+                setting("encoding", "windows-1251"),
+                setting("encoding", "shift_jis")
             );
             Unusable::file(place, text)
         })

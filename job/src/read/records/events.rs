@@ -4,8 +4,11 @@
 
 use super::Malformed;
 use super::{Checks, Members, Scanned};
+use pasc_traces::Unusable;
 use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums::{self, is_closing};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::records::fields::{Fields, Parts};
 use pasc_traces::records::objects::{Fault, Nesting, Next, Objects};
 use pasc_traces::records::scan::{self, Node};
@@ -54,9 +57,15 @@ impl Events {
     ) -> Result<Option<T>, Problem> {
         let record = self.next(input, take);
         record.map_err(|fault| match fault {
-            Fault::Read(error) if error.kind() == ErrorKind::FileTooLarge && self.path.is_empty() => {
-                let text = format!("{error}; if the records are in an array inside this one, name that with `--records`");
-                self.objects.problem(io::Error::new(error.kind(), text).into())
+            Fault::Read(error)
+                if error.kind() == ErrorKind::FileTooLarge && self.path.is_empty() =>
+            {
+                let text = phrase!(
+                    "{error}; if the records are in an array inside this one, name that with {}",
+                    option("records")
+                );
+                self.objects
+                    .problem(Unusable::io_error(error.kind(), text).into())
             }
             fault => self.objects.problem(fault),
         })
@@ -158,12 +167,15 @@ impl Events {
         let bytes = &self.objects.window.bytes()[..length];
         let mut line = self.objects.line();
         let text = match error.filter(|_| str::from_utf8(bytes).is_ok()) {
-            None => "this record is not UTF-8; name the encoding, as in `--encoding windows-1252`"
-                .to_owned(),
+            None => phrase!(
+                "this record is not UTF-8; name the encoding, as in {}",
+                setting("encoding", "windows-1252")
+            ),
             Some(_) if !bytes.starts_with(b"{") => format!(
                 "expected a JSON object, found {}",
                 cited(&String::from_utf8_lossy(bytes))
-            ),
+            )
+            .into(),
             Some(error) => {
                 // Apart from the lines after it, a record that is cut off gets the error in its own line.
                 let error = serde_json::from_slice::<Members>(bytes)
@@ -175,7 +187,7 @@ impl Events {
                 } else {
                     0
                 };
-                format!("{} at column {}", syntax(&error), indent + error.column())
+                format!("{} at column {}", syntax(&error), indent + error.column()).into()
             }
         };
         self.malformed = Some(Malformed {
@@ -192,9 +204,10 @@ impl Events {
         for wanted in self.path.clone() {
             self.expect(input, b'{')?;
             let missing = || {
-                io::Error::other(format!(
-                    "the object has no field {} for `--records`",
-                    cited(&wanted)
+                let name = cited(&wanted);
+                unfit(phrase!(
+                    "the object has no field {name} for {}",
+                    option("records")
                 ))
             };
             if self.takes(input, b'}')? {
@@ -223,9 +236,10 @@ impl Events {
         for wanted in self.path.clone().iter().rev() {
             while self.takes(input, b',')? {
                 if names::alike(&self.key(input)?, wanted) {
-                    return Err(io::Error::other(format!(
-                        "two fields match {} of `--records`",
-                        cited(wanted)
+                    let name = cited(wanted);
+                    return Err(unfit(phrase!(
+                        "two fields match {name} of {}",
+                        option("records")
                     )));
                 }
                 self.value::<IgnoredAny>(input)?;
@@ -277,9 +291,10 @@ impl Events {
         if self.takes(input, byte)? {
             return Ok(());
         }
-        Err(io::Error::other(format!(
-            "expected `{}`, because `--records` names an array inside a JSON object",
-            char::from(byte)
+        let char = char::from(byte);
+        Err(unfit(phrase!(
+            "expected `{char}`, because {} names an array inside a JSON object",
+            option("records")
         )))
     }
 }
@@ -290,6 +305,11 @@ fn without_check<'b>(record: &[u8], buffer: &'b mut Vec<u8>) -> &'b [u8] {
     record[..end].clone_into(buffer);
     buffer.push(b'}');
     buffer
+}
+
+/// The file does not fit `--records`.
+fn unfit(problem: Phrase) -> io::Error {
+    Unusable::io_error(ErrorKind::Other, problem)
 }
 
 fn syntax(error: &serde_json::Error) -> String {

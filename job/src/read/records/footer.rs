@@ -5,6 +5,8 @@ use super::header::Kind;
 use super::totals::{has_word, is_label};
 use super::{TableOptions, counted};
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::option;
 
 /// How many rows show what a row of the table can hold.
 const SAMPLED_ROWS: u64 = 200;
@@ -130,20 +132,26 @@ impl Footer {
         ends_inside_line: bool,
     ) -> Option<Doubt> {
         if self.lines == 0 && self.rows > 0 && ends_inside_line {
-            let text = format!(
-                "{file} seems to be cut off: it ends without its `--footer`, and its last line has no end; export it again"
+            let text = phrase!(
+                "{file} seems to be cut off: it ends without its {}, and its last line has no end; export it again",
+                option("footer")
             );
             return Some(Doubt::new(Cause::CutOff, text));
         }
         let text = match (self.lost_line, self.unexplained_lines) {
-            (Some(line), _) => format!(
-                "{file}:{line}: the table goes on here, after `--footer` has ended it; give `--footer` a longer text, or give each table its own file"
+            (Some(line), _) => phrase!(
+                "{file}:{line}: the table goes on here, after {} has ended it; give {} a longer text, or give each table its own file",
+                option("footer"),
+                option("footer")
             ),
             (None, 0) => return None,
-            (None, lines) => format!(
-                "{file}: `--footer` ended the table after line {last_line}, and skipped {} that could be data; if so, give it a longer text",
-                counted(lines, "further line")
-            ),
+            (None, lines) => {
+                let lines = counted(lines, "further line");
+                phrase!(
+                    "{file}: {} ended the table after line {last_line}, and skipped {lines} that could be data; if so, give it a longer text",
+                    option("footer")
+                )
+            }
         };
         Some(Doubt::new(Cause::SkippedTable, text))
     }

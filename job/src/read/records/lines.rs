@@ -6,6 +6,8 @@ use super::{Scanned, access_log};
 use pasc_traces::bytes::window::Window;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::options::{Options, Text};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::records::fields::Fields;
 use pasc_traces::spelling::cited;
 use pasc_traces::text::Encoding;
@@ -75,16 +77,15 @@ impl Lines {
     #[cold]
     fn refuse(&mut self, expected: &str) -> Problem {
         let reason = format!("this is not a line of an access log: expected {expected}");
-        let text = format!(
-            "{}:{}: {reason} in {}; `--layout lines` passes on whole lines",
-            self.name,
-            self.line,
-            cited(&self.text)
+        let (name, line, found) = (&self.name, self.line, cited(&self.text));
+        let text = phrase!(
+            "{name}:{line}: {reason} in {found}; {} passes on whole lines",
+            setting("layout", "lines")
         );
         self.malformed = Some(Malformed {
             line: self.line,
             text: self.text.clone().into(),
-            reason,
+            reason: reason.into(),
         });
         Problem::Malformed(text)
     }
@@ -130,12 +131,13 @@ impl Lines {
         Some(Doubt::new(Cause::CutOff, text))
     }
 
-    pub(super) fn notes(&self) -> Vec<String> {
+    pub(super) fn notes(&self) -> Vec<Phrase> {
         let mut notes = Vec::new();
         if self.charset == Charset::Windows {
-            notes.push(format!(
-                "note: {}: read as Windows-1252 (`--encoding` names another encoding)",
-                self.name
+            let name = &self.name;
+            notes.push(phrase!(
+                "note: {name}: read as Windows-1252 ({} names another encoding)",
+                option("encoding")
             ));
         }
         notes

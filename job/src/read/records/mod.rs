@@ -25,6 +25,8 @@ use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums;
 use pasc_traces::doubt::Doubt;
 use pasc_traces::options::{Options, TableOptions};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option};
 use pasc_traces::records::SummedTerms;
 use pasc_traces::records::fields::Fields;
 use pasc_traces::records::members::{Member, Members};
@@ -40,7 +42,7 @@ pub(crate) struct Malformed {
     pub(crate) line: u64,
     pub(crate) text: Vec<u8>,
     /// The problem, without its place.
-    pub(crate) reason: String,
+    pub(crate) reason: Phrase,
 }
 
 /// The most bytes of one record, and of the empty lines between two.
@@ -97,7 +99,10 @@ impl Records {
         if stream.first == pasc_traces::frames::FAMILY {
             return Err(Unusable::file(
                 name,
-                "this is a binary trace, which names its own messages; run it without `--as`",
+                phrase!(
+                    "this is a binary trace, which names its own messages; run it without {}",
+                    option("as")
+                ),
             ));
         }
         let unreadable = |error| Unusable::read(name, &error);
@@ -107,7 +112,7 @@ impl Records {
             if window.at(input, 0).map_err(unreadable)?.is_none() {
                 return Err(Unusable::file(
                     name,
-                    "it has fewer lines than `--skip-lines` skips",
+                    phrase!("it has fewer lines than {} skips", option("skip-lines")),
                 ));
             }
             let length = window.line_length(input).map_err(unreadable)?;
@@ -260,7 +265,7 @@ impl Records {
     }
 
     /// Lines for people about what was detected and skipped so far.
-    pub(crate) fn notes(&self) -> Vec<String> {
+    pub(crate) fn notes(&self) -> Vec<Phrase> {
         match &self.format {
             Format::Table(table) => table.notes(),
             Format::Lines(lines) => lines.notes(),

@@ -6,6 +6,7 @@
 use super::cells::Cells;
 use super::header::Kind;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
 use pasc_traces::spelling::cited;
 
 /// A file raises each doubt only once.
@@ -27,10 +28,8 @@ impl Quotes {
     #[cold]
     pub(super) fn note_misquoted(&mut self, cells: &Cells, index: usize, file: &str, line: u64) {
         self.broken.get_or_insert_with(|| {
-            let text = format!(
-                "{file}:{line}: the cell {} goes on after its closing quote, so it was read with its quotes; {}",
-                cited(cells.get(index)),
-                cells.advice_on_quotes()
+            let cell = cited(cells.get(index));
+let text = phrase!("{file}:{line}: the cell {cell} goes on after its closing quote, so it was read with its quotes; {}", cells.advice_on_quotes()
             );
             Doubt::new(Cause::BrokenQuotes, text)
         });
@@ -51,9 +50,9 @@ impl Quotes {
         let mut candidates = candidates.filter(|(_, cell)| cell.contains(separator.delimiter));
         if let Some((_, cell)) = candidates.find(|(index, _)| holds_rows(cells, *index, separator))
         {
-            let text = format!(
-                "{file}:{line}: the lines of the quoted cell {} look like rows, but were read as one value; {}",
-                cited(cell),
+            let cell = cited(cell);
+            let text = phrase!(
+                "{file}:{line}: the lines of the quoted cell {cell} look like rows, but were read as one value; {}",
                 cells.advice_on_quotes()
             );
             self.swallowed = Some(Doubt::new(Cause::RowsInCell, text));

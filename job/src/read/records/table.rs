@@ -15,6 +15,8 @@ use memchr::memchr;
 use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums::{self, is_closing};
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option, setting, switch};
 use pasc_traces::records::SummedTerms;
 use pasc_traces::records::fields::Fields;
 use pasc_traces::spelling::cited;
@@ -100,8 +102,10 @@ impl Table {
             && !options.table.has_no_header;
         if is_header_assumed && layout.starts_with_data {
             let skipped = layout.skipped_lines;
-            let text = format!(
-                "this row looks like data; if the table has no header, add `--no-header`, and if this is its header, add `--skip-lines {skipped}`"
+            let text = phrase!(
+                "this row looks like data; if the table has no header, add {}, and if this is its header, add {}",
+                switch("no-header"),
+                setting("skip-lines", skipped)
             );
             return Err(Unusable::file(format_args!("{name}:{}", skipped + 1), text));
         }
@@ -231,10 +235,10 @@ impl Table {
     pub(super) fn doubt_at_start(&self) -> Option<Doubt> {
         let line = self.layout.skipped_table?;
         let skipped = self.layout.skipped_lines;
-        let text = format!(
-            "{}:{line}: rows of a table start here, but were skipped as a title, because the header is in line {}; give each table its own file, or skip them with `--skip-lines {skipped}`",
-            self.name,
-            skipped + 1
+        let (name, header) = (&self.name, skipped + 1);
+        let text = phrase!(
+            "{name}:{line}: rows of a table start here, but were skipped as a title, because the header is in line {header}; give each table its own file, or skip them with {}",
+            setting("skip-lines", skipped)
         );
         Some(Doubt::new(Cause::SkippedTable, text))
     }
@@ -278,10 +282,10 @@ impl Table {
                 line,
             ))
         })?;
-        let text = format!(
-            "{}:{line}: a cell of {} has a `'` in front of a formula's sign, as pasc and spreadsheets write such text; `--unescape` removes it",
-            self.name,
-            cited(column)
+        let (name, column) = (&self.name, cited(column));
+        let text = phrase!(
+            "{name}:{line}: a cell of {column} has a `'` in front of a formula's sign, as pasc and spreadsheets write such text; {} removes it",
+            switch("unescape")
         );
         Some(Doubt::new(Cause::EscapedFormula, text))
     }
@@ -297,17 +301,22 @@ impl Table {
     #[cold]
     fn wrong_width(&mut self, expected: usize) -> Problem {
         let found = self.cells.iter().len();
-        let mut advice = String::from(if found > expected {
-            "a cell that contains the delimiter needs quotes"
+        let mut advice = if found > expected {
+            "a cell that contains the delimiter needs quotes".into()
         } else {
-            "if the table ends here, add `--footer TEXT` with the start of this line; if the missing cells are empty, add `--short-rows`"
-        });
+            phrase!(
+                "if the table ends here, add {} with the start of this line; if the missing cells are empty, add {}",
+                setting("footer", "TEXT"),
+                switch("short-rows")
+            )
+        };
         if self.cells.misquoted.is_some() {
-            advice = self.cells.advice_on_quotes().to_owned();
+            advice = self.cells.advice_on_quotes();
         } else if self.width.first.is_none() {
-            advice += &format!(
-                "; if line {} is not the header, use `--skip-lines COUNT`",
-                self.layout.skipped_lines + 1
+            let header = self.layout.skipped_lines + 1;
+            advice += phrase!(
+                "; if line {header} is not the header, use {}",
+                setting("skip-lines", "COUNT")
             );
         }
         let reason = format!(
@@ -315,16 +324,12 @@ impl Table {
             counted(expected as u64, "cell")
         );
         let row = self.cells.row();
-        let text = format!(
-            "{}:{}: {reason} in {}; {advice}",
-            self.name,
-            self.line,
-            cited(row)
-        );
+        let (name, line, found) = (&self.name, self.line, cited(row));
+        let text = phrase!("{name}:{line}: {reason} in {found}; {}", advice);
         self.malformed = Some(Malformed {
             line: self.line,
             text: row.into(),
-            reason,
+            reason: reason.into(),
         });
         Problem::Malformed(text)
     }
@@ -411,7 +416,7 @@ impl Table {
                 {
                     return Err(Unusable::file(
                         place,
-                        "another table starts here, with its columns in a different order; give each table its own `--trace`",
+                        "another table starts here, with its columns in a different order; give each table its own file",
                     ));
                 }
                 self.repeated_headers += 1;
@@ -442,23 +447,27 @@ impl Table {
             && named.nth(1).is_some()
     }
 
-    pub(super) fn notes(&self) -> Vec<String> {
+    pub(super) fn notes(&self) -> Vec<Phrase> {
         let mut parts = Vec::new();
         match self.layout.delimiter {
             None | Some(b',') => {}
-            Some(b';') => parts.push("semicolons between columns".to_owned()),
-            Some(b'\t') => parts.push("tabs between columns".to_owned()),
-            Some(other) => parts.push(format!("`{}` between columns", other.escape_ascii())),
+            Some(b';') => parts.push("semicolons between columns".into()),
+            Some(b'\t') => parts.push("tabs between columns".into()),
+            Some(other) => parts.push(format!("`{}` between columns", other.escape_ascii()).into()),
         }
         if self.charset == Charset::Windows {
-            parts.push("read as Windows-1252 (`--encoding` names another encoding)".to_owned());
+            parts.push(phrase!(
+                "read as Windows-1252 ({} names another encoding)",
+                option("encoding")
+            ));
         } else if self.window.encoding() != Encoding::Utf8 {
-            parts.push("read as UTF-16".to_owned());
+            parts.push("read as UTF-16".into());
         }
         if self.is_header_assumed {
-            parts.push(format!(
-                "took line {} for the header (`--no-header` reads it as data)",
-                self.layout.skipped_lines + 1
+            let line = self.layout.skipped_lines + 1;
+            parts.push(phrase!(
+                "took line {line} for the header ({} reads it as data)",
+                switch("no-header")
             ));
         }
         let footer_lines = self.footer.as_ref().map_or(0, |footer| footer.lines);
@@ -478,18 +487,20 @@ impl Table {
             ("skipped", self.empty_rows, "empty row", ""),
             ("skipped", self.repeated_headers, "repeated header", ""),
             ("skipped", footer_lines, "line", " below the table"),
-            (
-                "trimmed the spaces around",
-                self.cells.trimmed,
-                "cell",
-                " (`--keep-spaces` keeps them)",
-            ),
         ];
         for (verb, count, noun, rest) in counts.into_iter().filter(|(_, count, ..)| *count > 0) {
-            parts.push(format!("{verb} {}{rest}", counted(count, noun)));
+            parts.push(format!("{verb} {}{rest}", counted(count, noun)).into());
         }
+        if self.cells.trimmed > 0 {
+            let cells = counted(self.cells.trimmed, "cell");
+            parts.push(phrase!(
+                "trimmed the spaces around {cells} ({} keeps them)",
+                switch("keep-spaces")
+            ));
+        }
+        let name = &self.name;
         let note =
-            (!parts.is_empty()).then(|| format!("note: {}: {}", self.name, parts.join("; ")));
+            (!parts.is_empty()).then(|| phrase!("note: {name}: {}", Phrase::joined(&parts, "; ")));
         Vec::from_iter(note)
     }
 }

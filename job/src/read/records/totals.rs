@@ -6,8 +6,10 @@
 
 use super::cells::Cells;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::setting;
 use pasc_traces::records::SummedTerms;
-use pasc_traces::spelling::{Spelling, Unreadable, as_argument, times};
+use pasc_traces::spelling::{Spelling, Unreadable, brief_start, times};
 
 /// In lower case.
 const LABELS: [&str; 32] = [
@@ -110,7 +112,7 @@ impl Totals {
             row: self.rows,
             line,
             gaps: (!is_clear).then_some(gaps),
-            start: as_argument(start),
+            start: brief_start(start),
         };
         if is_certain && self.certain.is_none() {
             self.certain = Some(suspect.clone());
@@ -121,23 +123,27 @@ impl Totals {
     }
 
     pub(super) fn doubt_at_end(&self, file: &str, starts_with_sum: bool) -> Option<Doubt> {
-        const FILTER: &str = "skip such rows in the handler, and add `--allow totals-row`";
+        let filter = phrase!(
+            "skip such rows in the handler, and add {}",
+            setting("allow", "totals-row")
+        );
         let (line, advice) = match (self.labelled_top, self.first_suspect()) {
-            (Some(line), _) if starts_with_sum => (line, FILTER.to_owned()),
+            (Some(line), _) if starts_with_sum => (line, filter),
             (_, None) => return None,
             (_, Some(suspect)) => {
-                let mut advice = format!(
-                    "to end the table before it, add `--footer {}`",
-                    suspect.start
+                let mut advice = phrase!(
+                    "to end the table before it, add {}",
+                    setting("footer", &suspect.start)
                 );
                 if suspect.row < self.rows {
-                    advice += &format!("; if records follow it, {FILTER}");
+                    advice += phrase!("; if records follow it, {}", filter);
                 }
                 (suspect.line, advice)
             }
         };
-        let text = format!(
-            "{file}:{line}: this row looks like a line of totals, but was read as a record; {advice}"
+        let text = phrase!(
+            "{file}:{line}: this row looks like a line of totals, but was read as a record; {}",
+            advice
         );
         Some(Doubt::new(Cause::TotalsRow, text))
     }

@@ -24,7 +24,7 @@ impl Plan {
     /// The same for a member that has joined since the cluster file was written.
     pub fn endpoint_of_unlisted(&self, name: &str, place: &str) -> Result<Endpoint, String> {
         self.endpoint_of(0, name, place.to_owned(), resolve(place)?)
-            .map_err(|failed| failed.text)
+            .map_err(|failed| failed.text.to_string())
     }
 
     /// It uses the administrator's files that the cluster file has for `node`.

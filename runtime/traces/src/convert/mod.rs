@@ -14,6 +14,8 @@ use crate::notation::body::{Cursor, compare, push_bytes, push_value};
 use crate::notation::describe;
 use crate::notation::write::{is_decimal, is_named};
 use crate::numbers;
+use crate::phrase;
+use crate::phrase::Phrase;
 use crate::records::members::Raw;
 use crate::spelling::dates::{self, is_date};
 use crate::spelling::{self, Unreadable, cited};
@@ -116,7 +118,7 @@ impl<'p> Context<'p> {
         let value = match self.default(record, index) {
             Some(default) => &default.value,
             None if !self.is_required(record, index) => &Value::Option(None),
-            None => return refuse(format_args!("the field `{}` is missing", field.name)),
+            None => return refuse(format!("the field `{}` is missing", field.name)),
         };
         self.count_default(memory(value))?;
         if self.is_message() {
@@ -130,7 +132,7 @@ impl<'p> Context<'p> {
     fn count_default(&self, memory: usize) -> Outcome {
         self.default_bytes.update(|sum| sum + memory);
         if self.default_bytes.get() > MAX_DEFAULT_BYTES {
-            return refuse(format_args!(
+            return refuse(format!(
                 "too large; defaults add at most {MAX_DEFAULT_BYTES} bytes to a value"
             ));
         }
@@ -164,31 +166,26 @@ fn memory(value: &Value) -> usize {
 }
 
 /// Why a value does not fit its type. It starts with the place inside the value, as in `.votes[3]: expected int, found true`.
-pub struct Mismatch(String);
+pub struct Mismatch(pub Phrase);
 
 impl Mismatch {
     #[cold]
-    fn new(why: impl Display) -> Mismatch {
-        Mismatch(format!(": {why}"))
+    fn new(why: impl Into<Phrase>) -> Mismatch {
+        let why = why.into();
+        Mismatch(phrase!(": {}", why))
     }
 
     /// The same, seen from the value that holds this one at `step`.
     #[cold]
     fn within(self, step: impl Display) -> Mismatch {
-        Mismatch(format!("{step}{self}"))
-    }
-}
-
-impl Display for Mismatch {
-    fn fmt(&self, f: &mut fmt::Formatter) -> fmt::Result {
-        f.write_str(&self.0)
+        Mismatch(phrase!("{step}{}", self.0))
     }
 }
 
 pub(crate) type Outcome<T = ()> = Result<T, Mismatch>;
 
 #[cold]
-fn refuse<T>(why: impl Display) -> Outcome<T> {
+fn refuse<T>(why: impl Into<Phrase>) -> Outcome<T> {
     Err(Mismatch::new(why))
 }
 
@@ -234,7 +231,7 @@ impl<'a> Typed<'a> {
     #[cold]
     fn wrong<T>(&self, found: impl Into<Json>) -> Outcome<T> {
         let (expected, found) = (self.context.types.name(self.ty), describe(&found.into()));
-        refuse(format_args!("expected {expected}, found {found}"))
+        refuse(format!("expected {expected}, found {found}"))
     }
 
     fn push_word(&mut self, word: i64) -> Outcome {
@@ -250,7 +247,7 @@ impl<'a> Typed<'a> {
             }
             Some(Type::Int | Type::Duration) if number.is_u64() => {
                 let name = self.context.types.name(self.ty);
-                refuse(format_args!(
+                refuse(format!(
                     "{number} is outside of {name}, which ends at {}",
                     i64::MAX
                 ))
@@ -269,9 +266,7 @@ impl<'a> Typed<'a> {
             Some(Type::Address)
                 if self.context.is_message() && !(1..=MAX_ADDRESS_BYTES).contains(&text.len()) =>
             {
-                refuse(format_args!(
-                    "an address has 1 to {MAX_ADDRESS_BYTES} bytes"
-                ))
+                refuse(format!("an address has 1 to {MAX_ADDRESS_BYTES} bytes"))
             }
             Some(Type::Text | Type::Address | Type::Bytes) => {
                 push_bytes(text.as_bytes(), self.out);
@@ -299,11 +294,7 @@ impl<'a> Typed<'a> {
             }
             Some(ty) if is_date(self.context.types, ty) => match dates::plain(text) {
                 Some(date) => date.into_iter().try_for_each(|part| self.push_word(part)),
-                None => refuse(format_args!(
-                    "{} {}",
-                    cited(text),
-                    Unreadable::NotDate.problem()
-                )),
+                None => refuse(format!("{} {}", cited(text), Unreadable::NotDate.problem())),
             },
             _ => self.wrong(text),
         }
@@ -348,8 +339,7 @@ impl<'a> Typed<'a> {
         }
         let text = Raw::Json(json).text().or_else(refuse)?;
         let parts = spelling::numbers::Number::plain(&text).and_then(|number| number.decimal());
-        let parts =
-            parts.or_else(|why| refuse(format_args!("{} {}", cited(&text), why.problem())))?;
+        let parts = parts.or_else(|why| refuse(format!("{} {}", cited(&text), why.problem())))?;
         self.present();
         parts.into_iter().try_for_each(|part| self.push_word(part))
     }
@@ -364,7 +354,7 @@ impl<'a> Typed<'a> {
         };
         let Some(tag) = found? else {
             let hint = did_you_mean(name, variants.iter().map(|it| it.name.as_str()));
-            return refuse(format_args!(
+            return refuse(format!(
                 "{} has no variant {}{hint}",
                 types.name(self.ty),
                 cited(name)
@@ -402,7 +392,7 @@ impl<'a> Typed<'a> {
         }
         entries.sort_by(order);
         if let Some(pair) = entries.windows(2).find(|it| order(&it[0], &it[1]).is_eq()) {
-            return refuse(format_args!(
+            return refuse(format!(
                 "the {noun} {} occurs twice",
                 self.context.show(key, at(&pair[0]).0)
             ));
@@ -433,7 +423,7 @@ fn plain_integer(text: &str) -> Option<i64> {
 fn check_carries(variant: &str, fields: &[TypeId], found: usize) -> Outcome {
     match fields.len() {
         expected if expected == found => Ok(()),
-        expected => refuse(format_args!(
+        expected => refuse(format!(
             "the variant `{variant}` carries {expected} values, not {found}"
         )),
     }

@@ -62,7 +62,7 @@ impl Typed<'_> {
                 skip_rest(entries)?;
                 let hint = did_you_mean(&name, fields.iter().map(|it| it.name.as_str()));
                 let record = self.context.types.name(self.ty);
-                return Ok(refuse(format_args!(
+                return Ok(refuse(format!(
                     "{record} has no field `{}`{hint}",
                     brief(&name)
                 )));
@@ -139,7 +139,7 @@ impl Typed<'_> {
                 self.out.push(u8::from(bool));
                 Ok(())
             }
-            _ => refuse(format_args!(
+            _ => refuse(format!(
                 "the key {:?} is not a valid {}",
                 brief(text),
                 types.name(ty)

@@ -6,6 +6,8 @@
 use super::{Mismatch, Outcome, Typed, refuse};
 use crate::notation::body::push_bytes;
 use crate::numbers;
+use crate::phrase;
+use crate::phrase::{Phrase, option, setting, switch};
 use crate::plan::provenance::Fact;
 use crate::plan::table::{Bound, EncodedDefault, Fill, Table};
 use crate::plan::target::{Conversion, Target};
@@ -334,14 +336,13 @@ impl Typed<'_> {
         let outcome = parser
             .deserialize_any(self)
             .and_then(|outcome| parser.end().map(|()| outcome));
-        outcome.unwrap_or_else(|error| {
-            refuse(format_args!("malformed JSON in {}: {error}", cited(json)))
-        })
+        outcome
+            .unwrap_or_else(|error| refuse(format!("malformed JSON in {}: {error}", cited(json))))
     }
 
     #[cold]
     fn unexpected(&self, text: &str) -> Outcome {
-        refuse(format_args!(
+        refuse(format!(
             "expected {}, found {}",
             self.context.types.name(self.ty),
             cited(text)
@@ -355,7 +356,7 @@ impl Typed<'_> {
             "" => "an empty value".to_owned(),
             text => cited(text),
         };
-        refuse(format_args!(
+        refuse(format!(
             "expected {ty}, found {found}; to allow that, declare the field as `option<{ty}>`, or give it a default"
         ))
     }
@@ -404,7 +405,10 @@ impl Open<'_> {
 
 #[cold]
 fn unclear(rules: &Rules, problem: String) -> Mismatch {
-    Mismatch::new(rules.advised(problem, Some("choose with `--column FIELD=COLUMN`")))
+    Mismatch::new(rules.advised(
+        problem,
+        Some(phrase!("choose with {}", setting("column", "FIELD=COLUMN"))),
+    ))
 }
 
 /// Like `str::trim`, but quick if there is nothing to trim.
@@ -419,13 +423,15 @@ fn trimmed(text: &str) -> &str {
 
 /// The error for a field that has no member and no default.
 #[cold]
-pub fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) -> String {
+pub fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) -> Phrase {
     let problem = match &column.source {
         Some(source) => format!("there is no {} for the field `{field}`", cited(source)),
         None => format!("the field `{field}` is missing"),
     };
-    let mut advice =
-        format!("name its column with `--column {field}=COLUMN`, or give the field a default");
+    let mut advice = phrase!(
+        "name its column with {}, or give the field a default",
+        setting("column", format!("{field}=COLUMN"))
+    );
     if let [
         Member {
             value: Raw::Cell { .. },
@@ -434,24 +440,31 @@ pub fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) 
         ..,
     ] = members
     {
-        advice += "; if these are not the names of the columns, use `--skip-lines COUNT` or `--no-header`";
+        advice += phrase!(
+            "; if these are not the names of the columns, use {} or {}",
+            setting("skip-lines", "COUNT"),
+            switch("no-header")
+        );
     }
     if ["body", "crc"]
         .iter()
         .all(|key| members.iter().any(|member| member.name == *key))
     {
-        advice =
-            "if this is the output of another run, add `--output bodies` to that run".to_owned();
+        advice = phrase!(
+            "if this is the output of another run, add {} to that run",
+            setting("output", "bodies")
+        );
     }
     let holds_records = |member: &&Member| matches!(member.value, Raw::Json(json) if json.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with('{')));
     if let Some(array) = members.iter().find(holds_records) {
-        advice += &format!(
-            "; if the records are in the array {}, name it with `--records`",
-            cited(&array.name)
+        let array = cited(&array.name);
+        advice += phrase!(
+            "; if the records are in the array {array}, name it with {}",
+            option("records")
         );
     }
     rules.advised(
         format!("{problem}; the record has {}", listed(members)),
-        Some(&advice),
+        Some(advice),
     )
 }

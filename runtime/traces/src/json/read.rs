@@ -3,6 +3,8 @@
 use crate::convert::{Context, Origin, Typed};
 use crate::notation::body::Cursor;
 use crate::notation::parse::{MAX_PARTS, parse};
+use crate::phrase;
+use crate::phrase::Phrase;
 use crate::plan::Rules;
 use pasc_vm::program::FieldDefault;
 use pasc_vm::types::{TypeId, TypeTable};
@@ -104,6 +106,7 @@ fn encode_text(
 /// Like [`encode_request`], for a message that is marked as `open`.
 pub fn encode_open_request(program: &Program, ty: TypeId, text: &str) -> Result<Vec<u8>, String> {
     encode_open(program, &Rules::of_request(program), ty, text)
+        .map_err(|why| why.plain().to_owned())
 }
 
 pub(crate) fn encode_open(
@@ -111,13 +114,13 @@ pub(crate) fn encode_open(
     rules: &Rules,
     ty: TypeId,
     text: &str,
-) -> Result<Vec<u8>, String> {
+) -> Result<Vec<u8>, Phrase> {
     let mut bytes = Vec::new();
     let outcome =
         Typed::new(&Context::of(program, Origin::Trace), ty, &mut bytes).open_object(rules, text);
     outcome
         .map(|()| bytes)
-        .map_err(|mismatch| format!("body{mismatch}"))
+        .map_err(|mismatch| phrase!("body{}", mismatch.0))
 }
 
 pub(crate) fn encode<'de>(
@@ -129,7 +132,7 @@ pub(crate) fn encode<'de>(
     let mut bytes = Vec::new();
     match Typed::new(context, ty, &mut bytes).deserialize(json) {
         Ok(Ok(())) => Ok(bytes),
-        Ok(Err(mismatch)) => Err(format!("{place}{mismatch}")),
+        Ok(Err(mismatch)) => Err(format!("{place}{}", mismatch.0.plain())),
         Err(error) => Err(format!("{place}: {error}")),
     }
 }

@@ -20,6 +20,8 @@ use crate::json::{self, Style};
 use crate::line::{Object, Time, find_message, record_name};
 use crate::near::did_you_mean;
 use crate::numbers;
+use crate::phrase;
+use crate::phrase::{Phrase, setting};
 use crate::plan::Rules;
 use crate::record::{Record, Whose};
 use crate::text::Encoding;
@@ -128,7 +130,7 @@ impl<'p> Codec<'p> {
 
     /// The record of a line, nothing for an empty one. The error is a sentence; the line then has
     /// no influence on the next.
-    pub fn read(&mut self, line: &[u8]) -> Result<Option<Record>, String> {
+    pub fn read(&mut self, line: &[u8]) -> Result<Option<Record>, Phrase> {
         if line.trim_ascii().is_empty() {
             return Ok(None);
         }
@@ -142,7 +144,7 @@ impl<'p> Codec<'p> {
     }
 
     /// Like [`Codec::read`], for a line that is already parsed.
-    pub fn read_json(&mut self, json: Json) -> Result<Record, String> {
+    pub fn read_json(&mut self, json: Json) -> Result<Record, Phrase> {
         self.take(&object_of(json, None)?, None)
     }
 
@@ -201,7 +203,7 @@ impl<'p> Codec<'p> {
     }
 
     /// `rules` has the options for open messages.
-    pub fn take(&mut self, object: &Object, rules: Option<&Rules>) -> Result<Record, String> {
+    pub fn take(&mut self, object: &Object, rules: Option<&Rules>) -> Result<Record, Phrase> {
         let line = self.parse(object, rules)?;
         self.note(&line);
         Ok(line.record)
@@ -258,7 +260,7 @@ impl<'p> Codec<'p> {
             .wrapping_add(1)
     }
 
-    fn parse<'o>(&self, object: &'o Object, rules: Option<&Rules>) -> Result<Line<'o>, String> {
+    fn parse<'o>(&self, object: &'o Object, rules: Option<&Rules>) -> Result<Line<'o>, Phrase> {
         let kinds: [(&str, &[&str]); 3] = [
             ("frame", &FRAME_KEYS),
             ("timer", &TIMER_KEYS),
@@ -268,16 +270,17 @@ impl<'p> Codec<'p> {
         let keys = kind.map_or(&KEYS[..], |kind| kind.1);
         if let Some(unknown) = object.keys().find(|key| !keys.contains(key)) {
             let hint = did_you_mean(unknown, keys.iter().copied());
-            return Err(format!("unknown key `{}`{hint}", brief(unknown)));
+            return Err(format!("unknown key `{}`{hint}", brief(unknown)).into());
         }
         if kind.is_some()
             && let Some(to) = object.text("to")?
             && to != self.whose.own
         {
             let to = brief(to);
-            return Err(format!(
-                "this input is for `{to}`, but the process is `{}`; `--self {to}` changes that",
-                self.whose.own
+            let own = self.whose.own;
+            return Err(phrase!(
+                "this input is for `{to}`, but the process is `{own}`; {} changes that",
+                setting("self", &to)
             ));
         }
         let ordinal = object.number("ordinal")?.unwrap_or(self.next_ordinal());
@@ -292,7 +295,7 @@ impl<'p> Codec<'p> {
             None if object.has("timer") => (self.parse_timer(object)?, None),
             None => match object.json("start") {
                 Some(Json::Bool(true)) => (timer::start_input().to_vec(), None),
-                _ => return Err("`start` must be `true`".to_owned()),
+                _ => return Err("`start` must be `true`".into()),
             },
         };
         let mut record = Record::new(ordinal, time.micros, frame);
@@ -351,7 +354,7 @@ impl<'p> Codec<'p> {
         &self,
         object: &'o Object,
         rules: Option<&Rules>,
-    ) -> Result<(Vec<u8>, Sent<'o>), String> {
+    ) -> Result<(Vec<u8>, Sent<'o>), Phrase> {
         let program = self.whose.program;
         let missing = |key: &str| format!("the key `{key}` is missing");
         let sender = object.text("from")?.ok_or_else(|| missing("from"))?;

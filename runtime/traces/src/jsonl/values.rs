@@ -4,6 +4,7 @@ use crate::convert::{Context, Origin};
 use crate::json;
 use crate::line::{Object, find_message};
 use crate::options::FieldOptions;
+use crate::phrase::Phrase;
 use crate::plan::Rules;
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
@@ -37,7 +38,7 @@ pub(super) fn encode_open(
     rules: Option<&Rules>,
     message: TypeId,
     object: &Object,
-) -> Result<Vec<u8>, String> {
+) -> Result<Vec<u8>, Phrase> {
     let text = match (object.written("body"), object.json("body")) {
         (Some(text), _) => text,
         (None, Some(json)) => &json.to_string(),
@@ -51,7 +52,7 @@ pub(super) fn encode_open_text(
     rules: Option<&Rules>,
     message: TypeId,
     text: &str,
-) -> Result<Vec<u8>, String> {
+) -> Result<Vec<u8>, Phrase> {
     let rules = match rules {
         Some(rules) => rules,
         None => &Rules::of_file(program, &FieldOptions::default()),

@@ -5,7 +5,9 @@
 
 use super::{Column, Rules};
 use crate::doubt::{Cause, Doubt};
-use crate::spelling::{as_argument, cited, names};
+use crate::phrase;
+use crate::phrase::setting;
+use crate::spelling::{brief_start, cited, names};
 use pasc_vm::types::TypeTable;
 
 impl Column {
@@ -44,9 +46,10 @@ impl Rules {
                 ),
                 None => continue,
             };
-            let setting = as_argument(&format!("{field}={}", similar.unwrap_or("COLUMN")));
-            let text = format!(
-                "{problem}; check the spelling, or name the column with `--column {setting}`"
+            let column_of = format!("{field}={}", brief_start(similar.unwrap_or("COLUMN")));
+            let text = phrase!(
+                "{problem}; check the spelling, or name the column with {}",
+                setting("column", &column_of)
             );
             doubts.push(Doubt::new(Cause::MissingField, text));
             column.is_accounted_for.set(true);

@@ -19,6 +19,8 @@ pub mod target;
 
 use crate::doubt::Doubt;
 use crate::options::FieldOptions;
+use crate::phrase;
+use crate::phrase::Phrase;
 use crate::records::SummedTerms;
 use crate::records::fields::Verbatim;
 use crate::records::members::Raw;
@@ -173,15 +175,15 @@ impl Rules {
 
     /// Adds advice about options to a problem, if there can be options.
     #[cold]
-    pub(crate) fn advised(&self, problem: String, advice: Option<&str>) -> String {
+    pub(crate) fn advised(&self, problem: String, advice: Option<Phrase>) -> Phrase {
         match advice.filter(|_| self.options.is_some()) {
-            Some(advice) => format!("{problem}; {advice}"),
-            None => problem,
+            Some(advice) => phrase!("{problem}; {}", advice),
+            None => problem.into(),
         }
     }
 
     #[cold]
-    pub fn explain(&self, text: &str, why: Unreadable) -> String {
+    pub fn explain(&self, text: &str, why: Unreadable) -> Phrase {
         self.advised(format!("{} {}", cited(text), why.problem()), why.advice())
     }
 

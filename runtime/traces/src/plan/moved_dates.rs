@@ -2,6 +2,8 @@
 
 use super::{Column, Rules};
 use crate::doubt::{Cause, Doubt};
+use crate::phrase;
+use crate::phrase::option;
 use crate::spelling::cited;
 
 impl Column {
@@ -19,11 +21,10 @@ impl Rules {
         let doubts = columns.filter_map(|column| {
             let date = cited(&column.moved_date.take()?);
             let (name, advice) = match &*column.name {
-                "" => ("now", "remove `--time-field` if the program does not need `now`"),
-                name => (name, "declare the field as `Date`"),
+                "" => ("now", phrase!("remove {} if the program does not need `now`", option("time-field"))),
+                name => (name, "declare the field as `Date`".into()),
             };
-            let text = format!(
-                "{file}: `{name}` takes the plain date {date} as midnight in the given zone, which is the day before in UTC; {advice}, or give the zone only to other fields"
+            let text = phrase!("{file}: `{name}` takes the plain date {date} as midnight in the given zone, which is the day before in UTC; {}, or give the zone only to other fields", advice
             );
             Some(Doubt::new(Cause::MovedDate, text))
         });

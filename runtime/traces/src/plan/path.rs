@@ -2,6 +2,8 @@
 
 use super::binding::{Binding, Tolerance, Wanted};
 use super::spellings::Clash;
+use crate::phrase;
+use crate::phrase::{Phrase, option};
 use crate::records::fields::{Fields, Parts, Value};
 use crate::records::members::{Member, Raw, listed};
 use crate::records::scan::Node;
@@ -74,26 +76,24 @@ impl Path {
         Ok(member.map(|member| fields.value(member)))
     }
 
-    /// The value and its text, which `option` needs in every record.
+    /// The value and its text, which the setting `key` needs in every record.
     pub fn require<'r, 't>(
         &mut self,
         fields: &Fields<'r, 't>,
-        option: &str,
+        key: &str,
         clash: &Clash,
-    ) -> Result<(Value<'r, 't>, Cow<'t, str>), String> {
+    ) -> Result<(Value<'r, 't>, Cow<'t, str>), Phrase> {
         let Some(value) = self.find(fields, clash)? else {
-            return Err(format!(
-                "there is no field {} for `{option}`; the record has {}",
-                cited(&self.text),
-                listed(&fields.members())
+            let (name, found) = (cited(&self.text), listed(&fields.members()));
+            return Err(phrase!(
+                "there is no field {name} for {}; the record has {found}",
+                option(key)
             ));
         };
         let text = value.raw.text()?;
         if value.raw.is_null() || text.is_empty() {
-            return Err(format!(
-                "the field {} for `{option}` is empty",
-                cited(&self.text)
-            ));
+            let name = cited(&self.text);
+            return Err(phrase!("the field {name} for {} is empty", option(key)));
         }
         Ok((value, text))
     }
@@ -102,10 +102,10 @@ impl Path {
 /// The value and text of the field that an option names.
 pub fn named<'t>(
     members: &[Member<'t>],
-    option: &str,
+    key: &str,
     path: &str,
-) -> Result<(Raw<'t>, Cow<'t, str>), String> {
+) -> Result<(Raw<'t>, Cow<'t, str>), Phrase> {
     let mut path = Path::new(path, Tolerance::CaseAndPunctuation, false);
-    let (value, text) = path.require(&Fields::Listed(members), option, &Clash::default())?;
+    let (value, text) = path.require(&Fields::Listed(members), key, &Clash::default())?;
     Ok((value.raw, text))
 }

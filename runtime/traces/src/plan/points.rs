@@ -4,6 +4,8 @@
 
 use super::{Column, Rules};
 use crate::doubt::{Cause, Doubt};
+use crate::phrase;
+use crate::phrase::setting;
 use crate::spelling::cited;
 
 /// What the points in a field's numbers have shown.
@@ -34,10 +36,11 @@ impl Rules {
     pub fn unclear_points(&self, file: &str, cell: &str) -> Option<Doubt> {
         let mut columns = self.used().map(|(.., column)| column);
         let unclear = columns.find(|column| column.points.get() == Points::Unclear)?;
-        let text = format!(
-            "{file}: every point in `{}` could mark thousands, because {} has a decimal comma; add `--decimal-mark comma` or `--decimal-mark point`",
-            unclear.name,
-            cited(cell)
+        let (name, cell) = (&unclear.name, cited(cell));
+        let text = phrase!(
+            "{file}: every point in `{name}` could mark thousands, because {cell} has a decimal comma; add {} or {}",
+            setting("decimal-mark", "comma"),
+            setting("decimal-mark", "point")
         );
         Some(Doubt::new(Cause::AmbiguousNumber, text))
     }

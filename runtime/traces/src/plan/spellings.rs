@@ -4,6 +4,8 @@
 //! `pm1_0` and `pm10`. A file that has both probably means different things by them.
 
 use crate::doubt::{Cause, Doubt};
+use crate::phrase;
+use crate::phrase::setting;
 use crate::spelling::cited;
 use std::cell::RefCell;
 use std::hash::{BuildHasher, Hasher};
@@ -81,8 +83,9 @@ pub struct Clash(RefCell<Option<String>>);
 impl Clash {
     pub(super) fn take_doubt(&self, file: &str) -> Option<Doubt> {
         let problem = self.0.take()?;
-        let text = format!(
-            "{file}: {problem}; if they mean different things, read such a value as `text`, or name the exact key with `--column FIELD=COLUMN`"
+        let text = phrase!(
+            "{file}: {problem}; if they mean different things, read such a value as `text`, or name the exact key with {}",
+            setting("column", "FIELD=COLUMN")
         );
         Some(Doubt::new(Cause::AmbiguousName, text))
     }

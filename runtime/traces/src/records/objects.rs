@@ -5,6 +5,8 @@
 
 use crate::bytes::window::{Peek, Window};
 use crate::notation::parse::{self, SyntaxError};
+use crate::phrase;
+use crate::phrase::Phrase;
 use crate::text::BYTE_ORDER_MARK;
 use crate::unusable::{Problem, Unusable};
 use serde::de::IgnoredAny;
@@ -39,7 +41,7 @@ pub enum Next {
 /// Why there is no next object.
 pub enum Fault {
     /// The line, and what is wrong in it.
-    Malformed(u64, String),
+    Malformed(u64, Phrase),
     Read(io::Error),
 }
 
@@ -116,7 +118,7 @@ impl Objects {
     pub fn problem(&self, fault: Fault) -> Problem {
         let name = &self.name;
         match fault {
-            Fault::Malformed(line, text) => Problem::Malformed(format!("{name}:{line}: {text}")),
+            Fault::Malformed(line, text) => Problem::Malformed(phrase!("{name}:{line}: {}", text)),
             Fault::Read(error) => {
                 let place = format!("{name}:{}", self.window.line());
                 Problem::Broken(Unusable::read(place, &error))
@@ -220,7 +222,7 @@ impl Objects {
     /// An error in the punctuation of an array. Nothing is skipped.
     fn misplaced(&mut self, next: State, problem: &str) -> Fault {
         self.state = next;
-        Fault::Malformed(self.indented.0, format!("malformed JSON: {problem}"))
+        Fault::Malformed(self.indented.0, phrase!("malformed JSON: {problem}"))
     }
 
     /// A value outside of an array. Most fill exactly one line, which is the fastest to parse.
@@ -280,7 +282,7 @@ impl Objects {
             if error.line == 1 {
                 error.column += column;
             }
-            Fault::Malformed(self.line + error.line as u64 - 1, error.in_line())
+            Fault::Malformed(self.line + error.line as u64 - 1, error.in_line().into())
         })
     }
 

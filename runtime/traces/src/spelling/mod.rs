@@ -11,6 +11,8 @@ pub mod times;
 mod zone_data;
 pub mod zones;
 
+use crate::phrase;
+use crate::phrase::{Phrase, option, setting};
 use numbers::Mark;
 use times::DateOrder;
 use zones::{ClockChange, Zone};
@@ -151,48 +153,101 @@ impl Unreadable {
     }
 
     /// What the person who runs the file can do.
-    pub(crate) fn advice(self) -> Option<&'static str> {
+    pub(crate) fn advice(self) -> Option<Phrase> {
         Some(match self {
             Unreadable::NotNumber => {
-                "`--null TEXT` reads a text as a missing value, and `--symbol FIELD=TEXT` gives a field its currency or unit"
+                phrase!(
+                    "{} reads a text as a missing value, and {} gives a field its currency or unit",
+                    setting("null", "TEXT"),
+                    setting("symbol", "FIELD=TEXT")
+                )
             }
             Unreadable::AmbiguousNumber => {
-                "choose with `--decimal-mark point` or `--decimal-mark comma`"
+                phrase!(
+                    "choose with {} or {}",
+                    setting("decimal-mark", "point"),
+                    setting("decimal-mark", "comma")
+                )
             }
             Unreadable::MixedMarks => {
-                "choose with `--decimal-mark point` or `--decimal-mark comma`, or add `--decimal-mark either` if both are right"
+                phrase!(
+                    "choose with {} or {}, or add {} if both are right",
+                    setting("decimal-mark", "point"),
+                    setting("decimal-mark", "comma"),
+                    setting("decimal-mark", "either")
+                )
             }
-            Unreadable::OtherMark => "`--decimal-mark FIELD=MARK` sets the mark for one field",
-            Unreadable::NotWhole => "declare the field as `Decimal` or `float`",
-            Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit",
-            Unreadable::NotBool => "`--null TEXT` reads a text as a missing value",
+            Unreadable::OtherMark => phrase!(
+                "{} sets the mark for one field",
+                setting("decimal-mark", "FIELD=MARK")
+            ),
+            Unreadable::NotWhole => "declare the field as `Decimal` or `float`".into(),
+            Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit".into(),
+            Unreadable::NotBool => phrase!(
+                "{} reads a text as a missing value",
+                setting("null", "TEXT")
+            ),
             Unreadable::NotTime => {
-                "check `--date-order`, or give the format, as in `--date-format '%Y%m%d %H%M'`"
+                phrase!(
+                    "check {}, or give the format, as in {}",
+                    option("date-order"),
+                    setting("date-format", "%Y%m%d %H%M")
+                )
             }
             Unreadable::NotDate => {
-                "check `--date-order`, or give the format, as in `--date-format %Y%m%d`"
+                phrase!(
+                    "check {}, or give the format, as in {}",
+                    option("date-order"),
+                    setting("date-format", "%Y%m%d")
+                )
             }
             Unreadable::TimeInDate => {
-                "declare the field as `duration`, or drop the time by giving the format, as in `--date-format '%F %T'`"
+                phrase!(
+                    "declare the field as `duration`, or drop the time by giving the format, as in {}",
+                    setting("date-format", "%F %T")
+                )
             }
             Unreadable::AmbiguousDate | Unreadable::MixedOrders => {
-                "choose with `--date-order dmy`, `mdy` or `ymd`"
+                phrase!(
+                    "choose with {}, `mdy` or `ymd`",
+                    setting("date-order", "dmy")
+                )
             }
             Unreadable::NoUnit => {
-                "choose with `--time-unit s`, `ms`, `us` or `ns`, or give a date's format, as in `--date-format %Y%m%d`"
+                phrase!(
+                    "choose with {}, `ms`, `us` or `ns`, or give a date's format, as in {}",
+                    setting("time-unit", "s"),
+                    setting("date-format", "%Y%m%d")
+                )
             }
             Unreadable::NamedZone => {
-                "give the format with that name, and its offset, as in `--date-format '%F %T EST' --utc-offset -05:00`"
+                phrase!(
+                    "give the format with that name, and its offset, as in {} with {}",
+                    setting("date-format", "%F %T EST"),
+                    setting("utc-offset", "-05:00")
+                )
             }
             Unreadable::OtherFormat => {
-                "check `--date-format`; `--date-format FIELD=FORMAT` sets the format for one field"
+                phrase!(
+                    "check {}; {} sets the format for one field",
+                    option("date-format"),
+                    setting("date-format", "FIELD=FORMAT")
+                )
             }
-            Unreadable::TimeRange => "declare the field as `text`",
+            Unreadable::TimeRange => "declare the field as `text`".into(),
             Unreadable::SkippedTime => {
-                "choose with `--clock-change earlier` or `--clock-change later`"
+                phrase!(
+                    "choose with {} or {}",
+                    setting("clock-change", "earlier"),
+                    setting("clock-change", "later")
+                )
             }
             Unreadable::RepeatedTime => {
-                "choose with `--clock-change earlier` or `--clock-change later`; neither tells the two passes of that hour apart, so a file with both needs offsets"
+                phrase!(
+                    "choose with {} or {}; neither tells the two passes of that hour apart, so a file with both needs offsets",
+                    setting("clock-change", "earlier"),
+                    setting("clock-change", "later")
+                )
             }
             Unreadable::NoZone => return None,
         })
@@ -224,18 +279,11 @@ pub fn cited(text: &str) -> String {
     shown + "`"
 }
 
-/// The start of a text from a file, as the value of an option in a shell.
-pub fn as_argument(text: &str) -> String {
+/// The start of a text from a file, as the value of a setting.
+pub fn brief_start(text: &str) -> String {
     const MAX_CHARS: usize = 100;
     let printable = text
         .chars()
         .take_while(|char| *char == '\t' || !char.is_control());
-    let start = String::from_iter(printable.take(MAX_CHARS));
-    if start
-        .chars()
-        .all(|char| char.is_alphanumeric() || "_-.,:=".contains(char))
-    {
-        return start;
-    }
-    format!("'{}'", start.replace('\'', r"'\''"))
+    printable.take(MAX_CHARS).collect()
 }

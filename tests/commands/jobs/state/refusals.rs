@@ -58,7 +58,7 @@ fn every_damaged_byte_and_every_cut_is_noticed() {
         for bytes in [&flipped, &sound[..index]] {
             desk.write("books.state", bytes);
             let failed = pasc_job::state::read(&path).err().unwrap();
-            assert_has(&failed.text, "the state is damaged");
+            assert_has(failed.text.plain(), "the state is damaged");
         }
     }
     desk.pay("in/2.csv", "bob,1");

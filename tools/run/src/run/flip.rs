@@ -138,7 +138,8 @@ fn read(text: &str, processes: &[Whose], mode: ModeName) -> Result<Flip, String>
     let addresses: Vec<&str> = processes.iter().map(|process| process.own).collect();
     let (member, location) = match location.rsplit_once('/') {
         Some((address, rest)) => {
-            let found = find_process(&addresses, address).map_err(|failed| failed.text)?;
+            let found =
+                find_process(&addresses, address).map_err(|failed| failed.text.to_string())?;
             (Some(found), rest)
         }
         None if processes.len() > 1 => {

@@ -6,6 +6,7 @@ use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use pasc_job::world::{World, check_invariant, invariants};
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
 use pasc_vm::extension::observer;
 use pasc_vm::program::HandlerId;
 use std::collections::BTreeMap;
@@ -84,17 +85,14 @@ impl Invariants {
                 Err(failure) => return world.stop_process(&failure),
             };
             let cause = schedule.cause();
-            let text = format!(
-                "{}: after {}, {}",
-                cause.place,
-                schedule.input_text(),
-                doubt.text
-            );
+            let (place, input) = (&cause.place, schedule.input_text());
+            let text = phrase!("{place}: after {input}, {}", doubt.text);
             if fails(world, doubt.cause) {
                 let command = snapshot.command("--explain", &cause.selector);
-                return Err(
-                    world.violated(format!("{text}\n   = {command} shows what this input did"))
-                );
+                return Err(world.violated(phrase!(
+                    "{}\n   = {command} shows what this input did",
+                    text
+                )));
             }
             self.reported.push((process, invariant));
             world.doubt(&Doubt::new(doubt.cause, text))?;

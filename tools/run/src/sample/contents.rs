@@ -60,7 +60,7 @@ impl Contents {
                 Ok(())
             });
             let located = |text: String| {
-                Problem::Malformed(format!("{}:{}: {text}", path.display(), records.line()))
+                Problem::Malformed(format!("{}:{}: {text}", path.display(), records.line()).into())
             };
             match read.and_then(|added| added.transpose().map_err(located)) {
                 Ok(Some(())) => match contents.remarks.take() {
@@ -119,7 +119,11 @@ fn add(
 ) -> Result<(), String> {
     survey.line = found.line;
     let written = match &options.type_field {
-        Some(field) => named(found.members, "--type-field", field)?.1,
+        Some(field) => {
+            named(found.members, "type-field", field)
+                .map_err(|why| why.to_string())?
+                .1
+        }
         None => options.message.as_deref().unwrap_or_default().into(),
     };
     let index = match messages.keys().position(|name| alike(name, &written)) {
@@ -147,7 +151,7 @@ fn add(
     let Some(field) = &options.body_field else {
         return survey.add_record(&mut messages[index], found.members, 0);
     };
-    let (_, body) = named(found.members, "--body-field", field)?;
+    let (_, body) = named(found.members, "body-field", field).map_err(|why| why.to_string())?;
     survey.add_record(&mut messages[index], &Members::parse(&body)?.0, 0)
 }
 

@@ -172,10 +172,13 @@ impl<'s> Declarations<'s> {
     }
 
     fn object(&mut self, parent: &str, field: &str, object: &'s Object) -> String {
+        // Names of fields reach the program, so keys that look like data, or that no two objects share, make a map.
         let is_data = |(key, _): &&(String, usize)| {
-            key.starts_with(|char: char| char.is_ascii_digit()) || key.contains('/')
+            key.starts_with(|char: char| char.is_ascii_digit()) || key.contains(['/', '@'])
         };
+        let shares_none = object.count > 2 && object.fields.values().all(|shape| shape.count == 1);
         if object.has_more
+            || shares_none
             || 2 * object.fields.keys().filter(is_data).count() >= object.fields.len()
         {
             return "map<text, option<text>>".to_owned();

@@ -4,7 +4,7 @@ use super::{names, open};
 use crate::cli::files::{DELIMITERS, FileArgs};
 use pasc_console::exit::Failed;
 use pasc_job::options::files::TextLayout;
-use pasc_job::options::words;
+use pasc_job::options::settings::{Setting, Settings};
 use pasc_job::read::Layout;
 use pasc_traces::options::Text;
 use pasc_traces::records::members::{Member, Members, Raw};
@@ -31,8 +31,8 @@ pub(super) struct Detected {
 
 /// Adds the layout and the name of the message to the options.
 pub(super) fn find(path: &Path, args: &mut FileArgs) -> Result<Detected, Failed> {
-    let sets_layout = |word: &String| LAYOUT_OPTIONS.contains(&words::name_of(word));
-    let may_be_text = args.layout.is_none() && !words::of(args).iter().any(sets_layout);
+    let sets_layout = |setting: &Setting| LAYOUT_OPTIONS.contains(&&*setting.name);
+    let may_be_text = args.layout.is_none() && !args.settings().iter().any(sets_layout);
     if may_be_text && is_access_log(path, args)? {
         args.layout = Some(TextLayout::AccessLog);
     }

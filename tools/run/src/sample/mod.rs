@@ -25,12 +25,11 @@ use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_host::config::ModeName;
 use pasc_job::feed::{Feed, skippable};
-use pasc_job::file::keys;
 use pasc_job::job::Job;
 use pasc_job::machine::Outcome;
+use pasc_job::options::JobArgs;
 use pasc_job::options::files::Order;
 use pasc_job::options::printing::DurationForm;
-use pasc_job::options::{JobArgs, words};
 use pasc_job::plan::Plan;
 use pasc_job::read::{Files, Parser, Step};
 use pasc_job::read::{Records, Stream};
@@ -40,6 +39,7 @@ use pasc_lang::SourceFile;
 use pasc_traces::Problem;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::options::Options;
+use pasc_traces::phrase::{Phrase, Wording};
 use pasc_traces::spelling::cited;
 use pasc_vm::Program;
 use std::collections::BTreeMap;
@@ -57,7 +57,7 @@ pub struct Request<'a> {
 
 pub struct Sample {
     /// The options that read the file, and also its copy.
-    options: JobArgs,
+    pub(crate) options: JobArgs,
     pub source: String,
     pub program: Program,
     /// The name and text of the copy.
@@ -70,7 +70,7 @@ pub struct Sample {
     has_only_words: bool,
     ends_with_totals: bool,
     /// The first of each cause.
-    doubts: BTreeMap<Cause, String>,
+    doubts: BTreeMap<Cause, Phrase>,
 }
 
 impl Request<'_> {
@@ -188,7 +188,7 @@ impl Request<'_> {
         }
         sample.ends_with_totals = parser.ends_with_totals();
         let remarks = parser.remarks();
-        sample.notes = remarks.lines;
+        sample.notes = remarks.lines.iter().map(Phrase::to_string).collect();
         Ok(remarks.unhandled)
     }
 
@@ -212,16 +212,6 @@ impl Request<'_> {
 }
 
 impl Sample {
-    /// The options that a run needs, each as one argument.
-    pub fn words(&self) -> Vec<String> {
-        words::of(&self.options)
-    }
-
-    /// Those of the options that a snapshot records.
-    pub(crate) fn recorded_words(&self) -> Vec<String> {
-        words::of(&self.options.recorded)
-    }
-
     /// Adds notes about the choices that change which records run, or in which order.
     fn explain(&mut self, detected: &Detected, given: &FileArgs) {
         self.title_lines = detected.title_lines;
@@ -245,7 +235,7 @@ impl Sample {
                 .push(format!("note: {finding}; see `order` in pasc.toml"));
         }
         for (cause, text) in &self.doubts {
-            let text = keys::respell(text);
+            let text = text.worded(Wording::Keys);
             self.notes.push(match cause {
                 Cause::Malformed => {
                     format!("warning: the job skips malformed records; the first is {text}")

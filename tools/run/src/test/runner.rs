@@ -394,7 +394,7 @@ fn start<'p>(
     let [(_, Value::Int(first)), values @ ..] = &old[..] else {
         let started = Process::start(mode, whose, options)
             .map_err(|error| not_started("the process does not start", &error));
-        return started.map_err(|failed| (failed.code, failed.text));
+        return started.map_err(|failed| (failed.code, failed.text.to_string()));
     };
     let state = state_before(whose.program, options, *first as u32, values)
         .map_err(|why| (Code::Found, why))?;

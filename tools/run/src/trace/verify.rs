@@ -67,7 +67,7 @@ pub fn verify(
             if policy.allows(&doubt) {
                 say(format!("warning: {}", doubt.text));
             } else {
-                findings.report_text(&doubt.text)?;
+                findings.report_text(doubt.text.plain())?;
             }
         }
         match read {
@@ -80,7 +80,7 @@ pub fn verify(
                 }
                 last = Some((record.ordinal, record.time));
             }
-            Err(Problem::Malformed(text)) => findings.report_text(&text)?,
+            Err(Problem::Malformed(text)) => findings.report_text(text.plain())?,
             Err(problem) => return Err(problem.into()),
         }
     }

@@ -284,7 +284,7 @@ impl<'c> World<'c> {
             config.clone(),
             programs.into_iter().cloned().collect(),
         );
-        let mut plan = plan.map_err(|failed| failed.text)?;
+        let mut plan = plan.map_err(|failed| failed.text.to_string())?;
         if launch.is_none() {
             plan.members = self.served_members();
         }

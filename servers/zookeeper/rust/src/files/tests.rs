@@ -43,7 +43,7 @@ impl Scratch {
     }
 
     fn refusal(&self) -> String {
-        self.load().err().unwrap().text
+        self.load().err().unwrap().text.to_string()
     }
 
     /// The bytes of a log, without the zeros at its end.
@@ -141,6 +141,7 @@ fn missing_and_misplaced_logs_are_noticed() {
             .err()
             .unwrap()
             .text
+            .plain()
             .contains("not in `dataLogDir`")
     );
     copy.remove(&[SNAPSHOTS[0], SNAPSHOTS[1], "log.2d"]);

@@ -8,7 +8,7 @@ use pasc_host::config::ModeName;
 use pasc_job::file::{self, Changes, JobFile, with_settings_of_job};
 use pasc_job::job::Job;
 use pasc_job::options::printing::Format;
-use pasc_job::options::words;
+use pasc_job::options::settings::Settings;
 use pasc_job::plan::{Delivery, Plan};
 use pasc_job::state::Places;
 use pasc_vm::Program;
@@ -64,7 +64,7 @@ impl Request {
         let first = args.file.iter().filter(|file| *file != path);
         let changes = Changes {
             test: None,
-            options: words::of(&args.options),
+            options: args.options.clone(),
             files: args.files(first.chain(&args.more))?,
         };
         Request::of_file(args.clone(), path, changes)
@@ -167,10 +167,12 @@ impl Request {
     /// The option that keeps this from being a real run of its job, if any.
     fn experiment(&self) -> Option<String> {
         let args = &self.args;
-        let is_usual = |word: &String| REAL_OPTIONS.contains(&words::name_of(word));
-        let of_job = words::of(&args.options)
+        let mut names = args
+            .options
+            .settings()
             .into_iter()
-            .find(|word| !is_usual(word));
+            .map(|setting| setting.name);
+        let of_job = names.find(|name| !REAL_OPTIONS.contains(&name.as_str()));
         let others = [
             ("a second `--mode`", self.job.args.protection.mode.len() > 1),
             ("`--from`", args.from.is_some()),
@@ -181,7 +183,7 @@ impl Request {
             ("coverage", args.coverage.is_wanted()),
         ];
         let other = others.into_iter().find(|(_, is_given)| *is_given);
-        let of_job = of_job.map(|word| match words::name_of(&word) {
+        let of_job = of_job.map(|name| match name.as_str() {
             "check" => "`--invariants`".to_owned(),
             name => format!("`--{name}`"),
         });

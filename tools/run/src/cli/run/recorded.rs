@@ -10,6 +10,7 @@ use pasc_console::report::quoted;
 use pasc_job::file::{self, JobFile};
 use pasc_job::job::Job;
 use pasc_job::options::files::FileArgs;
+use pasc_job::options::settings::Settings;
 use pasc_job::options::{JobArgs, RecordedArgs, words};
 use pasc_traces::jsonl::is_trace;
 use std::path::{Path, PathBuf};
@@ -59,7 +60,8 @@ pub(super) fn job(
             None => others.push(option.clone()),
         }
     }
-    let mut recorded = parse(&others, expected)?;
+    let wrong = |why| Failed::file(expected.display(), format!("its options are wrong: {why}"));
+    let mut recorded: RecordedArgs = words::read(&others).map_err(wrong)?;
     for (_, program) in &mut recorded.process {
         let beside = expected.with_file_name(&program);
         if beside.exists() {
@@ -73,23 +75,10 @@ pub(super) fn job(
     Ok(Job::of_options(program, files, args))
 }
 
-fn parse(options: &[String], expected: &Path) -> Result<RecordedArgs, Failed> {
-    words::parse(options).map_err(|why| {
-        Failed::file(
-            expected.display(),
-            format!("its options are wrong: {}", why.text),
-        )
-    })
-}
-
-/// The options among these that say how to read a file.
-fn reading(options: &[String]) -> FileArgs {
-    words::parse(&words::among::<FileArgs>(options)).unwrap_or_default()
-}
-
 /// Whether these options read another system's records.
 pub(crate) fn reads_foreign(options: &[String]) -> bool {
-    options.chunks(1).any(|option| reading(option).is_foreign())
+    let is_foreign = |option| words::read(option).is_ok_and(|args: FileArgs| args.is_foreign());
+    options.chunks(1).any(is_foreign)
 }
 
 /// The header of a file of expected outputs, even if the file is damaged, as long as that leaves no doubt.
@@ -122,25 +111,20 @@ pub(super) fn completed(given: Job, expected: Option<&Path>) -> Result<Job, Fail
     let Some(expected) = expected.filter(|expected| expected.is_file()) else {
         return Ok(given);
     };
-    let own = words::of(&given.args.recorded);
+    let own = &given.args.recorded;
     let mut files = given.inputs[0].files.clone();
     let options = match header(expected) {
         Ok(header) if header.is_exact() && header.format <= FORMAT => header.options,
         // Without any option, the user may be relying on those that are lost.
-        Err(failed) if own.is_empty() && files.len() == 1 => return Err(failed),
+        Err(failed) if own.settings().is_empty() && files.len() == 1 => return Err(failed),
         _ => return Ok(given),
     };
-    let saved = job(
-        given.program.as_deref(),
-        &files[0],
-        expected,
-        &words::missing(&options, &own),
-    )?;
+    let saved = job(given.program.as_deref(), &files[0], expected, &options)?;
     if files.len() == 1 {
         files = saved.files().cloned().collect();
     }
     let args = JobArgs {
-        recorded: parse(&[words::of(&saved.args.recorded), own].concat(), expected)?,
+        recorded: saved.args.recorded.under(own),
         ..given.args
     };
     Ok(Job::of_options(saved.program, files, args))
@@ -154,7 +138,7 @@ pub(super) fn explain(mut failed: Failed, request: &Request) -> Failed {
         && request.note.is_none()
         && request.job.args != request.args.options
     {
-        failed.text += &format!(
+        failed.text += format!(
             "\n   = with those in the first line of the expected outputs, the options are {}; to remove one, delete it there",
             options(&request.job, expected).join(" ")
         );
@@ -208,8 +192,8 @@ fn of_project(folder: &Path) -> Option<(PathBuf, Vec<RecordedArgs>)> {
         return Some((file.path, of_inputs.collect()));
     }
     let expected = Some(folder.join(EXPECTED)).filter(|file| file.is_file())?;
-    let options = words::among::<RecordedArgs>(&read_options(&expected).ok()?);
-    Some((expected, vec![words::parse(&options).ok()?]))
+    let saved = job(None, &expected, &expected, &read_options(&expected).ok()?).ok()?;
+    Some((expected, vec![saved.args.recorded]))
 }
 
 /// The options of a trace. A new trace is read and run like the project's job, or else like its first trace.
@@ -261,7 +245,7 @@ pub(super) fn forgotten(
     if !is_foreign && usual.files.is_foreign() {
         usual.files = FileArgs::default();
     }
-    let options = shown(&words::missing(&words::of(&usual), &words::of(given)));
+    let options = shown(&words::of(&usual.without(given)));
     if options.is_empty() {
         return None;
     }

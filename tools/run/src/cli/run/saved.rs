@@ -84,7 +84,7 @@ impl SavedTrace<'_> {
                 code,
                 said.trim_end().trim_start_matches("error: "),
             )),
-            (Err(failed), said) => Err(Failed::new(failed.code, said + &failed.text)),
+            (Err(failed), said) => Err(Failed::new(failed.code, said + failed.text.plain())),
         }
     }
 

@@ -1,6 +1,7 @@
 //! The settings of a new job's input, each with a comment on what it does.
 
 use pasc_job::file::keys;
+use pasc_job::options::settings::Setting;
 
 /// By the start of the line.
 const COMMENTS: [(&str, &str); 13] = [
@@ -32,7 +33,7 @@ const COMMENTS: [(&str, &str); 13] = [
 ];
 
 /// A title's length is only a comment: a run finds the header by its names, also if the next file has a longer title.
-pub(super) fn lines(options: &[String], title_lines: u64) -> String {
+pub(super) fn lines(options: &[Setting], title_lines: u64) -> String {
     let mut text = String::new();
     for line in keys::lines(options).lines() {
         text += line;

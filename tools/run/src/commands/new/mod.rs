@@ -17,8 +17,10 @@ use pasc_console::report::{count, count_grouped, quoted, say};
 use pasc_console::target::whole_file;
 use pasc_console::unfinished::Unfinished;
 use pasc_job::file::{self, keys, patterns};
-use pasc_job::options::words;
+use pasc_job::options::settings::Settings;
+use pasc_job::options::{JobArgs, words};
 use pasc_lang::SourceFile;
+use pasc_traces::phrase;
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 
@@ -119,7 +121,7 @@ pub fn new(args: &NewArgs) -> Result<Code, Failed> {
         files,
         trace,
         remark,
-    } = match (&args.sample, words::of(&args.files).first()) {
+    } = match (&args.sample, words::of(&*args.files).first()) {
         (Some(file), _) => from_sample(name, file, args)?,
         (None, Some(option)) => {
             return Err(Failed::usage(format!("`{option}` needs `--sample FILE`")));
@@ -177,7 +179,7 @@ fn from_template(name: &str, folder: &Path, is_replicated: bool) -> Result<Proje
             "messages",
             "trace.jsonl",
             Some("trace.jsonl"),
-            &[],
+            &JobArgs::default(),
             0,
         ));
     }
@@ -208,14 +210,14 @@ fn from_sample(name: &str, path: &Path, args: &NewArgs) -> Result<Project, Faile
             "Copied {copied} into {trace} and expected.jsonl; check both for private data before you commit them. "
         );
     }
-    let (options, recorded) = (sample.words(), sample.recorded_words());
+    let recorded = words::of(&sample.options.recorded);
     let mut files = vec![
         job_file(
             name,
             "records",
             &whole,
             trace.as_deref(),
-            &options,
+            &sample.options,
             sample.title_lines,
         ),
         listing_of(&file, &sample.program),
@@ -240,11 +242,12 @@ fn job_file(
     input: &str,
     file: &str,
     trace: Option<&str>,
-    options: &[String],
+    options: &JobArgs,
     title_lines: u64,
 ) -> (String, String) {
-    let reading = words::among::<FileArgs>(options);
-    let test = match trace.map(keys::quoted) {
+    let mut others = options.clone();
+    let reading = std::mem::take(&mut others.recorded.files);
+    let test = match trace.map(phrase::quoted) {
         Some(trace) => {
             format!("[test.first]\ninput = {{ {input} = {trace} }}\nexpect = \"expected.jsonl\"")
         }
@@ -252,11 +255,11 @@ fn job_file(
     };
     let text = format!(
         include_str!("job.template"),
-        program = keys::quoted(&format!("{name}.pasc")),
-        options = keys::lines(&words::missing(options, &reading)),
+        program = phrase::quoted(&format!("{name}.pasc")),
+        options = keys::lines(&others.settings()),
         input = input,
-        file = keys::quoted(file),
-        reading = explained::lines(&reading, title_lines),
+        file = phrase::quoted(file),
+        reading = explained::lines(&reading.settings(), title_lines),
         test = test,
     );
     (file::NAME.to_owned(), text)

@@ -132,7 +132,7 @@ impl Report {
     pub(super) fn broken(&mut self, file: &Path, failed: &Failed) {
         self.broken += 1;
         if let Some(junit) = &mut self.junit {
-            junit.broken(file, &failed.text);
+            junit.broken(file, failed.text.plain());
         }
     }
 

@@ -207,7 +207,7 @@ fn with_advice(mut failed: Failed, saved: &SavedTrace) -> Failed {
     if failed.code != Code::Found && saved.job.is_none() {
         let [program, trace, expected] = [saved.program, saved.trace, saved.expected]
             .map(|path| quoted(&path.to_string_lossy()));
-        failed.text += &format!(
+        failed.text += format!(
             "\n   = the trace runs with the options in the first line of {expected}, if any. To remove one, delete it there. To add or change one, give it to \
              `pasc run {program} --trace {trace} --expect {expected} --accept`"
         );

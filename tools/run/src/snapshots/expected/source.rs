@@ -41,7 +41,7 @@ impl Source {
             let first = self.objects.read(&mut self.input)?;
             let header = first.as_ref().map_or(Ok(None), Header::of);
             let header = header.map_err(|why| {
-                Problem::Malformed(format!("{}:{}: {why}", self.name, self.line()))
+                Problem::Malformed(format!("{}:{}: {why}", self.name, self.line()).into())
             })?;
             self.ahead = first.filter(|_| header.is_none());
             self.header = header;

@@ -97,7 +97,7 @@ fn a_file_is_old_or_new_after_any_call_has_failed() {
 fn a_second_run_stays_out() {
     let rig = Rig::new(Disk::default(), 0);
     let first = draft(&rig).unwrap();
-    assert!(replace(&rig, NEW).is_err_and(|failed| failed.text.contains("another run")));
+    assert!(replace(&rig, NEW).is_err_and(|failed| failed.text.plain().contains("another run")));
     drop(first);
     assert!(replace(&rig, NEW).is_ok());
 }

@@ -226,7 +226,7 @@ impl World<'_> {
         self.tell_operator(&format!(
             "`pasc {command}` exits {}: {}",
             failed.code as u8,
-            failed.text.replace('\n', ". ")
+            failed.text.plain().replace('\n', ". ")
         ));
     }
 

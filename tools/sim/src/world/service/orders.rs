@@ -252,7 +252,7 @@ impl World<'_> {
         let sender = front_of(self.cluster.address(replica));
         let ends = [sender.as_str(), self.cluster.address(gateway)];
         let request = from_json(&self.cluster.kind_of(gateway).program, ends, message)
-            .map_err(|failed| failed.text)?;
+            .map_err(|failed| failed.text.to_string())?;
         let mut answer = None;
         self.turn(node, |core, wires| {
             core.receive(wires, &request)?;
