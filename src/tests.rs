@@ -10,7 +10,7 @@ const HARMLESS: &str = "build check compare completions demo disasm explain expl
                         status test trace watch";
 
 /// Commands with all their options, or single options. Each has the reason why the simulator does without it.
-const EXCUSED: [(&str, &str); 10] = [
+const EXCUSED: [(&str, &str); 11] = [
     (
         "send, bench",
         "they are clients, like the simulator's callers",
@@ -46,6 +46,10 @@ const EXCUSED: [(&str, &str); 10] = [
     (
         "restore --force, serve --force",
         "they ask for the loss that the simulator looks for; tests/servers/slips.py tries them",
+    ),
+    (
+        "up --new-state, serve --new-state, serve --forget",
+        "they decide whether and with which options a node starts; tests/servers/defaults.rs tries them",
     ),
     (
         "serve --log, serve --two-cores",

@@ -11,6 +11,7 @@ pub(super) struct Derived {
     pub(super) name: Option<String>,
     pub(super) metrics: Option<String>,
     pub(super) insecure: bool,
+    pub(super) two_cores: bool,
 }
 
 impl Derived {
@@ -20,22 +21,31 @@ impl Derived {
             name: args.name.clone(),
             metrics: args.metrics.clone(),
             insecure: args.insecure,
+            two_cores: args.two_cores,
         }
     }
 
     pub(super) fn to_bytes(&self) -> Result<Vec<u8>, Failed> {
         let cluster = self.cluster.as_os_str();
-        serde_json::to_vec(&(cluster, &self.name, &self.metrics, self.insecure)).map_err(Failed::io)
+        serde_json::to_vec(&(
+            cluster,
+            &self.name,
+            &self.metrics,
+            self.insecure,
+            self.two_cores,
+        ))
+        .map_err(Failed::io)
     }
 
     pub(super) fn from_bytes(bytes: &[u8]) -> Result<Derived, Failed> {
-        let (cluster, name, metrics, insecure): (OsString, _, _, _) =
+        let (cluster, name, metrics, insecure, two_cores): (OsString, _, _, _, _) =
             serde_json::from_slice(bytes).map_err(Failed::io)?;
         Ok(Derived {
             cluster: cluster.into(),
             name,
             metrics,
             insecure,
+            two_cores,
         })
     }
 }

@@ -5,6 +5,7 @@ pub(crate) mod bench;
 pub(crate) mod cert;
 pub(crate) mod compare;
 mod derived;
+mod founding;
 mod logging;
 pub(crate) mod members;
 mod roll;
@@ -49,6 +50,9 @@ pub(crate) struct NodeArgs {
     /// Override a setting of the cluster file, such as `nodes.port=9000`
     #[arg(long, value_name = "KEY=VALUE")]
     pub(crate) set: Vec<String>,
+    /// Start with empty state; needed at the first start, and refused later
+    #[arg(long)]
+    pub(crate) new_state: bool,
     /// Allow unencrypted and unauthenticated connections from other machines
     #[arg(long)]
     pub(crate) insecure: bool,
@@ -66,7 +70,7 @@ pub(crate) struct NodeArgs {
     pub(crate) two_cores: bool,
     #[command(flatten)]
     pub(crate) optimise: OptimiseArgs,
-    /// Stop once stdin is closed, as it is when the parent process ends
+    /// Stop once stdin is closed, as it is when the parent process ends; the parent has decided on founding
     #[arg(long, hide = true)]
     pub(crate) until_stdin_closes: bool,
 }
@@ -88,7 +92,11 @@ fn node_after(
         pasc_backup::check_no_restore_is_pending(&plan, index)?;
         plan.read_secrets(index)?;
         plan.derived = Derived::of(args).to_bytes()?;
-        prepare(&plan, index).map(|()| plan)
+        prepare(&plan, index)?;
+        if !args.until_stdin_closes {
+            founding::allow(&plan, &[index], args.new_state)?;
+        }
+        Ok(plan)
     })?;
     run_prepared(plan, args, cores)
 }
@@ -127,11 +135,15 @@ fn run(plan: Plan, node: usize, args: &NodeArgs) -> Result<Code, Failed> {
         }
     }
     let http = plan.http_port(node)?;
+    let has_credentials = plan.has_credentials();
+
+    let key = plan.provide_key()?;
     let mut setup = plan.setup(node, residents, args.metrics.as_deref())?;
     if !args.insecure {
-        check_is_protected(&setup)?;
+        check_is_protected(&setup, has_credentials)?;
         http.iter().try_for_each(|it| it.check_is_protected())?;
     }
+    setup.key = key;
     setup.record = args.record.clone();
     setup.restarts = restarts;
     setup.commit = option_env!("PASC_BUILT_FROM");

@@ -17,6 +17,9 @@ pub(crate) struct UpArgs {
     /// Delete the saved state of the nodes, so that all processes start with empty state
     #[arg(long)]
     pub(crate) fresh: bool,
+    /// Start with empty state; needed at the first start, and refused later
+    #[arg(long)]
+    pub(crate) new_state: bool,
     /// Allow unencrypted and unauthenticated connections from other machines
     #[arg(long)]
     pub(crate) insecure: bool,
@@ -26,9 +29,19 @@ pub(crate) struct UpArgs {
 
 /// Runs all nodes.
 pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
+    up_after(args, || Ok(()))
+}
+
+/// The same, but calls `prepare` once the settings have turned out to be valid.
+pub(super) fn up_after(
+    args: &UpArgs,
+    prepare: impl FnOnce() -> Result<(), Failed>,
+) -> Result<Code, Failed> {
     pasc_cluster::restart::ignore_hangups();
     let settings = args.optimise.settings(&args.set);
-    let plan = cluster::plan(&args.cluster, &settings)?;
+    let mut plan = cluster::plan(&args.cluster, &settings)?;
+    let nodes = Vec::from_iter(0..plan.members.nodes.len());
+    nodes.iter().try_for_each(|node| plan.read_secrets(*node))?;
     let names = &plan.members.nodes;
     if args.fresh {
         let directories: Vec<_> = names
@@ -43,5 +56,7 @@ pub(crate) fn up(args: &UpArgs) -> Result<Code, Failed> {
         })?;
     }
     (0..names.len()).try_for_each(|node| pasc_backup::check_no_restore_is_pending(&plan, node))?;
+    prepare()?;
+    super::founding::allow(&plan, &nodes, args.new_state || args.fresh)?;
     local::run_all(&args.cluster, names, &settings, args.insecure)
 }

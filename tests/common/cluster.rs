@@ -116,6 +116,7 @@ impl Cluster {
         let name = format!("{}{node}", self.prefix);
         pasc.args(["node", &self.file, "--name", &name]).args(args);
         pasc.current_dir(&self.working_directory);
+        pasc.envs(super::throwaway());
         pasc.envs(self.environment.iter().cloned());
         Running::spawn(pasc)
     }

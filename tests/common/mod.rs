@@ -88,7 +88,16 @@ pub(crate) fn executable() -> &'static str {
 pub(crate) fn command(args: &[&str]) -> Command {
     let mut command = Command::new(executable());
     command.args(args).current_dir(root()).stdin(Stdio::null());
+    command.envs(throwaway());
     command
+}
+
+/// The environment in which servers may start without a state, and keep their keys out of the user's home.
+pub(crate) fn throwaway() -> [(&'static str, &'static str); 2] {
+    [
+        ("PASC_THROWAWAY", "1"),
+        ("XDG_STATE_HOME", env!("CARGO_TARGET_TMPDIR")),
+    ]
 }
 
 /// Runs the command in the root of the repository.

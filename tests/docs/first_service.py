@@ -87,6 +87,7 @@ def follow(page: str, program: str) -> int:
 
 def main() -> None:
     isolate()
+    del os.environ["PASC_THROWAWAY"]
     are_whole = [follow((ROOT / page).read_text(), program) >= least for page, program, least in PAGES]
     verdict(all(are_whole), "both services do what their pages show")
 

@@ -56,6 +56,8 @@ def run_sandboxed(command: Sequence[str], output: IO[str], should_stop: Callable
         # PostgreSQL runs as another user.
         os.chmod(scratch, 0o711)
         environment = os.environ | {MARKER: "namespaces" if prefix else "group", "TMPDIR": scratch, "PYTHONUNBUFFERED": "1"}
+        # Servers may start without a state, and keep their keys out of the user's home.
+        environment |= {"PASC_THROWAWAY": "1", "XDG_STATE_HOME": f"{scratch}/state"}
         errors = None if output is sys.stdout else output
         with process_group([*prefix, *command], stdout=output, stderr=errors, env=environment) as process:
             while process.poll() is None and not should_stop():

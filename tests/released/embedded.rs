@@ -64,10 +64,9 @@ async fn a_released_directory_opens_and_keeps_new_work_through_a_rescue() {
         )
         .await;
         for number in first_slip..=20 {
-            assert_eq!(
-                payroll.next_event().await.unwrap().message,
-                Reply::Slip { number }
-            );
+            let event = payroll.next_event().await.unwrap();
+            assert_eq!(event.message, Reply::Slip { number });
+            payroll.acknowledge(&event).await.unwrap();
         }
     }
 }

@@ -8,14 +8,18 @@ use std::fs;
 use std::path::Path;
 
 /// Starts a server in a folder, with its client ports from `port` on and its node ports after them.
-fn serve(folder: &Path, port: u16, args: &str) -> Running {
+pub(super) fn serve(folder: &Path, port: u16, args: &str) -> Running {
+    Running::spawn(serve_command(folder, port, args))
+}
+
+pub(super) fn serve_command(folder: &Path, port: u16, args: &str) -> std::process::Command {
     let args = format!("serve {args} --port {port} --node-port {}", port + 4);
     let mut command = command(&args.split(' ').collect::<Vec<_>>());
     command.current_dir(folder);
-    Running::spawn(command)
+    command
 }
 
-fn refusal(mut server: Running) -> (Option<i32>, String) {
+pub(super) fn refusal(mut server: Running) -> (Option<i32>, String) {
     let line = server.wait_for("error: ");
     (server.child.wait().unwrap().code(), line)
 }

@@ -52,6 +52,18 @@ fn clusters_keep_their_guarantees_under_faults() {
 
 #[test]
 #[ignore = "second tier: slow"]
+fn the_simulator_finds_the_writes_that_simplekv_loses_without_majorities() {
+    let eventual = "process.store.params.majority=false";
+    let lenient = "process.checker.params.is_atomic=false";
+    let file = "servers/simplekv/tests/sim-replace.toml";
+    let ran = pasc(&[
+        "sim", file, "--seeds", "10", "--set", eventual, "--set", lenient,
+    ]);
+    assert!(ran.code != 0 && ran.err.contains("checker"), "{}", ran.err);
+}
+
+#[test]
+#[ignore = "second tier: slow"]
 fn no_second_disk_is_damaged_while_a_node_cannot_read_its_files() {
     let ran = pasc(&[
         "sim",

@@ -196,9 +196,12 @@ fn a_server_takes_over_and_hands_back_with_all_stats_and_sessions() {
     let server = site.serve_alone();
     let mut client = site.assert_answers("");
     assert_eq!(client.create_sequential("/again/n-"), "/again/n-0000000001");
-    let newer = Client::new(site.port).session;
+    let secret = Client::new(site.port).session;
     drop(server);
-    let server = site.serve_alone();
+    let portable = "--set process.server.params.portable_sessions=true";
+    let server = site.serve(&format!("--node-port {} {portable}", site.port + 1));
+    server.wait_for("` listens on ");
+    let newer = Client::new(site.port).session;
     assert_eq!(
         Client::new(site.port).create_sequential("/again/n-"),
         "/again/n-0000000002"
@@ -208,11 +211,15 @@ fn a_server_takes_over_and_hands_back_with_all_stats_and_sessions() {
     site.export();
     drop(server);
     assert_eq!(site.files(".old-1"), original);
+    let exported = fs::metadata(site.folder.join("data/version-2")).unwrap();
+    assert_eq!(std::os::unix::fs::MetadataExt::mode(&exported) & 0o077, 0);
     let server = site.serve_alone();
     server.wait_for("moved the earlier state");
     let mut client = site.assert_answers("/again");
     assert_eq!(client.create_sequential("/again/n-"), "/again/n-0000000003");
     assert_eq!(Client::resume(site.port, &newer).session, newer);
+    // By default, a password does not follow from its id, which is all that an export has.
+    assert_ne!(Client::resume(site.port, &secret).session, secret);
     drop(server);
 
     let elsewhere = text(&site.folder.join("elsewhere"));

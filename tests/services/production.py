@@ -55,7 +55,8 @@ KUBECTL = """#!/bin/bash
 pod=${!#}; pod=${pod#pod/}
 case $1 in
 get) if [[ $2 == statefulset/* ]]; then echo 3; elif [[ -e unreachable ]]; then exit 1; elif [[ -e $pod ]]; then echo True; fi ;;
-wait) [[ $2 == --for=create || -e $pod ]] ;;
+wait) [[ $2 == --for=create || $2 == *Running || -e $pod ]] ;;
+exec) if [[ $4 == test ]]; then [[ -e data-$2 ]]; else echo $2 >>allowed; fi ;;
 delete) rm -f $pod; echo $pod $(ls -d shop-? | wc -l) >>deleted; [[ -e broken-$pod ]] || touch $pod ;;
 esac
 """
@@ -283,6 +284,15 @@ def rollouts():
     assert deleted("shop-1", "shop-2", "shop-3", "unreachable") == (1, [])
 
 
+def founding():
+    for files, expected in (((), (0, ["shop-1", "shop-2", "shop-3"])), (("data-shop-3",), (1, []))):
+        directory = new_directory("kubernetes")
+        for name in (*files, "allowed"):
+            (directory / name).touch()
+        ran = run_with(directory, {"kubectl": KUBECTL}, ROOT / "packaging/kubernetes/found", "shop")
+        assert (ran.returncode, (directory / "allowed").read_text().split()) == expected, ran
+
+
 def package_upgrade():
     directory = new_directory("package")
     script = (ROOT / "packaging/debian/postinst").read_text().replace("/run/systemd/system", ".")
@@ -298,7 +308,8 @@ def package_upgrade():
 
 def main():
     every = (changed_files, changed_zoo_cfg, old_address, memory_limits, idle_connections, refused_certificate, generated_client)
-    scenarios = chosen_scenarios(__doc__, *every, unusable_credentials, frozen_behind_nginx, avoided_by_nginx, rollouts, package_upgrade)
+    packaged = (frozen_behind_nginx, avoided_by_nginx, rollouts, founding, package_upgrade)
+    scenarios = chosen_scenarios(__doc__, *every, unusable_credentials, *packaged)
     isolate()
     for name, scenario in scenarios.items():
         print(name, flush=True)

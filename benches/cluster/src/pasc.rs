@@ -121,6 +121,7 @@ fn node(file: &str, n: usize, settings: &[String]) -> Command {
     let mut command = Command::new("pasc");
     command
         .args(["node", file, "--name", &format!("n{n}")])
-        .args(settings);
+        .args(settings)
+        .env("PASC_THROWAWAY", "1");
     command
 }

@@ -333,6 +333,9 @@ impl<'e, 'p> Installer<'e, 'p> {
             }
         }
         offline.restore(!self.choices.rejoins).map_err(failed)?;
+        if self.choices.forces {
+            offline.announce_force().map_err(failed)?;
+        }
         // Members that get different states, as from different programs, then refuse each other.
         let id = id.filter(|_| are_nodes_alike(self.plan) && !completed.is_empty);
         Ok((offline, (id.unwrap_or_else(|| source.id()), completed)))

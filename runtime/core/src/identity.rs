@@ -187,7 +187,7 @@ impl Identity {
     }
 
     /// Whether the cluster continues from a backup or a dump.
-    pub(crate) fn is_continued(&self) -> bool {
+    pub fn is_continued(&self) -> bool {
         self.backup.is_some()
     }
 

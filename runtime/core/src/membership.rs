@@ -446,11 +446,6 @@ impl Membership {
         if identity.id().is_none() || std::mem::replace(&mut self.is_announced, true) {
             return Ok(false);
         }
-        if self.bootstraps {
-            let text = "the cluster exists now, so remove `--bootstrap` or `nodes.bootstrap` before the next start; \
-                        with it, a majority that loses its disks may start again without the data";
-            self.log.write(Level::Warning, text);
-        }
         Ok(identity.may_found(self.bootstraps))
     }
 

@@ -26,9 +26,9 @@ async fn main() -> Result<(), Box<dyn Error>> {
     env_logger::init();
     let program = include_program!("examples/bank.pasc");
     let bank = match &env::args().collect::<Vec<_>>()[..] {
-        [_, directory] => Durable::open(program, directory).await?,
+        [_, directory] => Durable::open_or_create(program, directory).await?,
         [_, directory, mode] if mode == "plain" => {
-            Durable::open(program.plain(), directory).await?
+            Durable::open_or_create(program.plain(), directory).await?
         }
         _ => return Err("usage: bank DIRECTORY [plain]".into()),
     };

@@ -28,6 +28,10 @@ pub enum Error {
     /// The handle has stopped for good. The call was not made.
     #[error("the program has stopped: {0}")]
     Stopped(String),
+    /// The handler of a timer or of a message to `self` has failed, and changed nothing. Further failures before you take this one are
+    /// only logged.
+    #[error("a handler failed in the background: {0}")]
+    Background(String),
     /// This many events were dropped, because nobody took them in time.
     #[error("{0} events were dropped")]
     Lagged(u64),

@@ -25,6 +25,8 @@ pub(crate) struct Events {
     frames: VecDeque<Vec<u8>>,
     bytes: usize,
     dropped: u64,
+    /// The first failure in the background that nobody has taken yet.
+    failure: Option<String>,
 }
 
 impl Events {
@@ -36,7 +38,14 @@ impl Events {
         self.frames.push_back(frame.to_vec());
     }
 
+    pub(crate) fn note_failure(&mut self, text: &str) {
+        self.failure.get_or_insert_with(|| text.to_owned());
+    }
+
     pub(crate) fn pop(&mut self) -> Result<Option<Vec<u8>>, Error> {
+        if let Some(text) = self.failure.take() {
+            return Err(Error::Background(text));
+        }
         match std::mem::take(&mut self.dropped) {
             0 => Ok(self.remove()),
             dropped => Err(Error::Lagged(dropped)),

@@ -32,7 +32,7 @@
 //! async fn main() -> Result<(), Error> {
 //! #   let scratch = std::env::temp_dir().join(format!("pasc-doc-{}", std::process::id()));
 //! #   std::fs::create_dir(&scratch).and_then(|()| std::env::set_current_dir(&scratch)).unwrap();
-//!     let counter = Durable::open(include_program!("counter.pasc"), "counter-data").await?;
+//!     let counter = Durable::open_or_create(include_program!("counter.pasc"), "counter-data").await?;
 //!     let Count { total } = counter.call(&Increment { by: 2 }).await?;
 //!     println!("{total}");
 //! #   assert_eq!(total, 2);

@@ -159,6 +159,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
             };
             if let Err(error) = self.handle_own(&input) {
                 log::warn!("{error}");
+                self.events.note_failure(&error.to_string());
             }
         }
         self.stopped.clone().map(Error::Stopped).map_or(Ok(()), Err)

@@ -87,6 +87,7 @@ forward! {
     fn last_input(self: &mut Self) -> (u64, u64);
     fn armed_timers(self: &mut Self) -> Result<Vec<u8>, Failure>;
     fn shift_time(self: &mut Self, micros: i64) -> Result<Vec<u8>, Failure>;
+    fn reseed(self: &mut Self, seed: u64) -> Result<Vec<u8>, Failure>;
 
     // Damage
     fn enable_repair(self: &mut Self);

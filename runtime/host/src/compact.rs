@@ -191,7 +191,7 @@ pub fn reseed(machine: Machine, origin: &Origin) -> Result<Machine, RecoverError
         mode,
         options,
     } = origin;
-    // The members of a replicated service must all draw the same numbers.
+    // The members of a replicated service must all draw the same numbers, so its log reseeds it.
     if version::is_replicated(program) {
         return Ok(machine);
     }

@@ -63,6 +63,12 @@ impl<'r> Upload<'r> {
         self.body.as_ref().ok_or_else(Problem::busy)
     }
 
+    /// Whether some of it may still come, so that the connection can take no further request.
+    pub(crate) fn is_unfinished(&self) -> bool {
+        let is_over = |unread: &Incoming| hyper::body::Body::is_end_stream(unread);
+        self.body.is_none() && !self.unread.as_ref().is_some_and(is_over)
+    }
+
     pub(crate) fn has_failed(&self) -> bool {
         self.unread.is_none() && self.body.is_none()
     }

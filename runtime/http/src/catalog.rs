@@ -49,7 +49,10 @@ impl Catalog {
         let active = versions.next()?;
         let routes = pasc_core::service::routes(&active.program).into_iter();
         let routes = routes.map(|message| (active.program.message_name(message), message));
-        let routes = routes.filter(|(name, _)| expose.is_none_or(|names| names.contains(name)));
+        let routes = routes.filter(|(name, message)| match expose {
+            Some(names) => names.contains(name),
+            None => !pasc_core::service::is_for_self(&active.program, *message),
+        });
         let earlier = Vec::from_iter(versions);
         let marks = Marks::of(&active.program);
         let had_records = earlier

@@ -32,6 +32,11 @@ pub fn has_state(directory: &Path) -> io::Result<bool> {
     directory::has_state(&files(directory))
 }
 
+/// Whether the environment says that no state is worth keeping, as in tests and demos. A new one then needs no consent.
+pub fn is_throwaway() -> bool {
+    std::env::var_os("PASC_THROWAWAY").is_some_and(|value| value == "1")
+}
+
 /// Moves the saved state into a directory beside this one, or inside it if it is a mount point or a link. Returns its path, and
 /// fails if a node is running.
 pub fn set_state_aside(directory: &Path) -> io::Result<PathBuf> {

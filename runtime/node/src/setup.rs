@@ -22,6 +22,8 @@ pub struct Setup {
     pub peer_places: Vec<String>,
     /// Mutual TLS on the node port.
     pub tls: Option<NodeTls>,
+    /// Guards the node port unless that requires TLS.
+    pub key: Option<crate::Key>,
     /// Ports for clients.
     pub ports: Vec<Port>,
     /// A further port that serves only HTTP.

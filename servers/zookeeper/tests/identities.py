@@ -71,7 +71,6 @@ def main():
         assert "NoAuthError" in ours[1][1]
         assert Connection(servers[0].port).call(SASL, buffer(b""))[0] == AUTH_FAILED
         wait_for("a line about SASL", lambda: "SASL is not supported" in servers[0].log())
-        assert "portable_sessions=false" in servers[0].log()
     verdict(True, f"{len(SUBJECTS)} certificates have the same identities and rights")
 
 

@@ -105,6 +105,7 @@ def check_host(host: str, paths: list[str]) -> None:
 def main() -> None:
     logging.getLogger("kazoo").setLevel(logging.CRITICAL)
     isolate(needs_namespaces=True)
+    del os.environ["PASC_THROWAWAY"]
     set_up(new_directory("hosts"), HOSTS)
     try:
         check()

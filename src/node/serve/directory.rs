@@ -181,7 +181,7 @@ pub(super) fn saved_owner(data: &Path) -> Option<Owner> {
 }
 
 /// The nodes that have saved state in a directory. Copies that were set aside have a dot in their names.
-fn stored_nodes(data: &Path) -> std::io::Result<Vec<String>> {
+pub(super) fn stored_nodes(data: &Path) -> std::io::Result<Vec<String>> {
     let mut nodes = Vec::new();
     for entry in fs::read_dir(data)? {
         let name = entry?.file_name().to_string_lossy().into_owned();

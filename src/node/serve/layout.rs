@@ -174,7 +174,7 @@ impl Layout {
 
     /// The keys that `[[port]]` and `[http]` share.
     pub(super) fn client_port(&self, args: &ServeArgs, port: u16) -> Result<Table, Failed> {
-        let listen = SocketAddr::new(args.bind, port);
+        let listen = SocketAddr::new(args.bind(), port);
         if !args.insecure && args.tls.is_none() {
             pasc_cluster::check_is_local(listen)?;
         }
@@ -254,16 +254,16 @@ fn server_lines(args: &ServeArgs, members: &MemberList, port: u16, node_port: u1
         .0
         .values()
         .all(|it| it.parse::<SocketAddr>().is_ok());
-    let is_certain = have_equal_ports && are_numeric && args.bind.is_unspecified();
+    let is_certain = have_equal_ports && are_numeric && args.bind().is_unspecified();
     let remote = (members.0.iter())
         .map(|(id, member)| line(*id, member, is_certain.then(|| format!("0.0.0.0:{port}"))));
     let local = (0..args.nodes.unwrap_or(0)).map(|index| {
-        let client = SocketAddr::new(args.bind, port + index).to_string();
+        let client = SocketAddr::new(args.bind(), port + index).to_string();
         let node = format!("127.0.0.1:{}", node_port + index);
         line(
             index + 1,
             &node,
-            (!args.bind.is_unspecified()).then_some(client),
+            (!args.bind().is_unspecified()).then_some(client),
         )
     });
     remote.chain(local).collect()

@@ -4,13 +4,13 @@
 //! So the other commands, such as `pasc status`, work on the server too.
 
 mod directory;
-mod forgotten;
 mod layout;
 mod member_list;
 mod options;
 mod owner;
 mod program;
 mod released;
+mod remembered;
 mod zoo_cfg;
 
 pub(super) use directory::{FILE, is_in_use};
@@ -22,13 +22,14 @@ pub(super) use zoo_cfg::{Replacement, warn};
 use super::backup::{RestoreArgs, restore_into};
 use super::derived::Derived;
 use super::up::UpArgs;
-use super::{NodeArgs, node, run_prepared, up};
+use super::{NodeArgs, founding, node_after, run_prepared, up};
 use crate::load::cluster;
 use layout::Layout;
 use options::Server;
 use pasc_backup::owner::Owner;
 use pasc_cluster::restart;
 use pasc_console::exit::{Code, Failed};
+use remembered::Remembered;
 use std::path::Path;
 
 /// Runs a server until it is stopped.
@@ -38,48 +39,75 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
     }
     restart::ignore_hangups();
     args.check()?;
+    let data = match (&args.data, &args.config) {
+        (Some(data), _) => data.clone(),
+        (None, Some(config)) => pasc_zookeeper::Directories::read(config)?.own(),
+        (None, None) => args.server.default_directory(),
+    };
+    let mut args = args.clone();
+    let remembered = Remembered::complete(&mut args, &data)?;
+    let args = &args;
     if args.two_cores {
         crate::cli::use_two_cores()?;
     }
     if let Some(path) = &args.config {
-        return Replacement::new(args, path, args.tls.is_some())?.serve();
+        return Replacement::new(args, path, args.tls.is_some())?.serve(&remembered);
     }
-    let default = || args.server.default_directory();
-    let data = args.data.clone().unwrap_or_else(default);
     let (layout, may_grow) = match &args.server {
         Server::Builtin(server) => (Layout::from_options(args, *server, &data)?, args.reconfig),
         Server::Program(path) => (Layout::from_program(args, path, &data)?, true),
     };
+    let directories = founding::Directories {
+        parent: &data,
+        nodes: &layout.own_nodes,
+    };
+    // A member of a larger cluster may find that cluster later. Any other server needs consent before it creates its directory.
+    let is_whole = layout.own_nodes.len() == args.count();
+    let founds = args.restore.is_none() && is_whole && directories.are_new(args.new_state)?;
+    if founds {
+        directory::check(&data, &layout, may_grow)?;
+        directories.require_consent(args.new_state)?;
+    }
+    let new_state = founds || args.new_state;
     let _lock = directory::lock(&data)?;
-    let last_start = forgotten::last_start(&data);
     if let Some(backup) = &args.restore {
-        forgotten::warn(&last_start, &layout.cluster_file);
-        return restore_nodes(args, &data, &layout, may_grow, backup);
+        let code = restore_nodes(args, &data, &layout, may_grow, backup)?;
+        return remembered.save(&data).map(|()| code);
     }
     directory::save(&data, &layout, may_grow)?;
-    forgotten::warn(&last_start, &layout.cluster_file);
     match layout.own_nodes.as_slice() {
-        [name] => node(&node_args(args, &data, name)),
-        _ => up::up(&UpArgs {
-            cluster: data.join(FILE),
-            set: settings(args),
-            fresh: false,
-            insecure: args.insecure,
-            optimise: args.optimise,
-        }),
+        [name] => {
+            let node = NodeArgs {
+                new_state,
+                ..node_args(args, &data, name)
+            };
+            node_after(&node, |_, _| remembered.save(&data))
+        }
+        _ => {
+            let all = UpArgs {
+                cluster: data.join(FILE),
+                set: settings(args),
+                fresh: false,
+                new_state,
+                insecure: args.insecure,
+                optimise: args.optimise,
+            };
+            up::up_after(&all, || remembered.save(&data))
+        }
     }
 }
 
 /// Goes on after the node has restarted itself, with the program and the settings of its first start.
 fn resume(args: &ServeArgs) -> Result<Code, Failed> {
-    let cores = args.two_cores.then(crate::cli::use_two_cores).transpose()?;
     let plan = restart::prepare(|| Err(Failed::io("the restart has lost its plan")))?;
     let Derived {
         cluster,
         name,
         metrics,
         insecure,
+        two_cores,
     } = Derived::from_bytes(&plan.derived)?;
+    let cores = two_cores.then(crate::cli::use_two_cores).transpose()?;
     let data = cluster.parent().unwrap_or(Path::new(""));
     let _lock = directory::lock(data)?;
     let node = NodeArgs {
@@ -109,6 +137,7 @@ fn node_args(args: &ServeArgs, data: &Path, name: &str) -> NodeArgs {
         cluster: data.join(FILE),
         name: Some(name.to_owned()),
         set: settings(args),
+        new_state: args.new_state,
         insecure: args.insecure,
         metrics: args.metrics.clone(),
         record: None,

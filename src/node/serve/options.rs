@@ -13,7 +13,7 @@ pub(super) const MAX_NODES: u16 = 9;
 const EXAMPLES: &str = "\
 Examples:
   Your own program on three nodes, with HTTP on the ports 8080 to 8082:
-    pasc serve counter.pasc --nodes 3
+    pasc serve counter.pasc --nodes 3 --new-state
     curl localhost:8080/Increment --json '{\"by\": 2}'
 
   Replace its data with a backup; this exits without serving:
@@ -43,7 +43,7 @@ pub(super) enum Builtin {
     Simplekv,
 }
 
-#[derive(Args)]
+#[derive(Args, Clone)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ServeArgs {
     /// A `.pasc` program to replicate and serve over HTTP, `zookeeper` for ZooKeeper clients, or `simplekv` for Redis clients
@@ -52,12 +52,18 @@ pub(crate) struct ServeArgs {
     /// Port for clients; further local nodes use the next ones [default: 8080 for a program, 2181 for zookeeper, 6379 for simplekv]
     #[arg(long, value_parser = value_parser!(u16).range(1..))]
     pub(super) port: Option<u16>,
-    /// Address for clients; `0.0.0.0` accepts them from everywhere
-    #[arg(long, value_name = "IP", default_value = "127.0.0.1")]
-    pub(super) bind: IpAddr,
+    /// Address for clients; `0.0.0.0` accepts them from everywhere [default: 127.0.0.1]
+    #[arg(long, value_name = "IP")]
+    pub(super) bind: Option<IpAddr>,
     /// Directory for the saved state [default: SERVER-data, or with `--config`, `pasc` in `dataLogDir`]
     #[arg(long, value_name = "DIRECTORY")]
     pub(super) data: Option<PathBuf>,
+    /// Start with empty state; needed at the first start, and refused later
+    #[arg(long, conflicts_with = "restore")]
+    pub(super) new_state: bool,
+    /// Drop an option that the data directory remembers, such as `password-file` or `param.fee`; can be repeated
+    #[arg(long, value_name = "OPTION[.NAME]")]
+    pub(super) forget: Vec<String>,
     /// Also serve /metrics, /ready, /health and /status at this address, which accepts no messages
     #[arg(long, value_name = "HOST:PORT")]
     pub(super) metrics: Option<String>,
@@ -84,7 +90,7 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "FILE")]
     #[arg(help_heading = "For a program")]
     pub(super) token_file: Option<PathBuf>,
-    /// Let callers send only these messages to the program [default: all that have a handler]
+    /// Let callers send only these messages to the program [default: all that have a handler, except those that it sends only to itself]
     #[arg(long, value_name = "MESSAGE,…", value_delimiter = ',')]
     #[arg(help_heading = "For a program")]
     pub(super) expose: Vec<String>,
@@ -96,7 +102,7 @@ pub(crate) struct ServeArgs {
     #[arg(long, value_name = "ORIGIN,…", value_delimiter = ',')]
     #[arg(help_heading = "For a program")]
     pub(super) allow_origin: Vec<String>,
-    /// Go back to an earlier version of the program even if that discards data or passes a migration
+    /// Go back to an earlier version of the program even if that discards data or passes a migration; applies to one program
     #[arg(long)]
     #[arg(help_heading = "For a program")]
     pub(super) force_rollback: bool,
@@ -235,6 +241,10 @@ impl Builtin {
 }
 
 impl ServeArgs {
+    pub(super) fn bind(&self) -> IpAddr {
+        self.bind.unwrap_or(std::net::Ipv4Addr::LOCALHOST.into())
+    }
+
     /// Refuses the options of other servers.
     pub(super) fn check(&self) -> Result<(), Failed> {
         const PROGRAM: &str = "a `.pasc` program";

@@ -78,7 +78,7 @@ impl Layout {
         }
         let mut http = layout.client_port(args, port)?;
         if !args.insecure && !args.client_tls {
-            pasc_cluster::check_http_is_local((args.bind, port).into())?;
+            pasc_cluster::check_http_is_local((args.bind(), port).into())?;
         }
         if let Some(file) = &args.token_file {
             http.extend(toml! { tokens = (absolute(file)?) });

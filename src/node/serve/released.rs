@@ -1,8 +1,11 @@
 //! Encodes and decodes the first line of the stored `cluster.toml`, which names the owner of a data directory.
 //!
 //! The line reads like a sentence, but it is a stored format that all releases parse. Never reword the tokens below.
+//!
+//! Releases up to 0.1.4 have no `options.toml`, so their options are read from that file too.
 
 use super::owner::{Nodes, Owner, Server};
+use toml::{Table, Value};
 
 const HEADING: &str = "# `pasc serve` rewrites this file at each start. This directory holds ";
 const SINGLE: &str = "a single node";
@@ -39,6 +42,67 @@ pub(super) fn owner(cluster_file: &str) -> Option<Owner> {
     };
     let nodes = parse_nodes(nodes).unwrap_or_else(|| Nodes::Unknown(nodes.to_owned()));
     Some(Owner { nodes, server })
+}
+
+/// The options that guard or shape the data, as `options.toml` has them. With `zoo.cfg`, the keys of the ports come from there.
+pub(super) fn options(cluster_file: &Table, has_zoo_cfg: bool) -> Table {
+    let get = |path: &str| {
+        let (table, keys) = path.split_once('.')?;
+        let table = cluster_file.get(table)?;
+        let tables = table
+            .as_array()
+            .map_or(std::slice::from_ref(table), Vec::as_slice);
+        tables
+            .iter()
+            .find_map(|it| keys.split('.').try_fold(it, |it, key| it.get(key)))
+            .cloned()
+    };
+    let is_service = cluster_file.contains_key("http");
+    let of_port = |key: &str| {
+        get(&format!(
+            "{}.{key}",
+            if is_service { "http" } else { "port" }
+        ))
+        .filter(|_| !has_zoo_cfg)
+    };
+    let texts = |path| {
+        let entries = get(path)
+            .filter(|_| is_service)?
+            .as_table()?
+            .clone()
+            .into_iter();
+        let text = |value: Value| {
+            value
+                .as_str()
+                .map(str::to_owned)
+                .or_else(|| serde_json::to_string(&value).ok())
+        };
+        let entries =
+            Table::from_iter(entries.filter_map(|(name, value)| Some((name, text(value)?.into()))));
+        (!entries.is_empty()).then_some(entries.into())
+    };
+    let options = [
+        ("token-file", get("http.tokens")),
+        ("expose", get("http.expose")),
+        ("allow-host", get("http.allowed_hosts")),
+        ("allow-origin", get("http.allowed_origins")),
+        ("client-tls", of_port("tls")),
+        (
+            "client-certificates",
+            of_port("client_certificates").map(|_| true.into()),
+        ),
+        ("client-authority", of_port("authority")),
+        ("password-file", get("process.secrets.password")),
+        ("super-digest-file", get("process.secrets.super_digest")),
+        ("tls", get("tls.directory")),
+        ("tls-optional", get("tls.required").map(|_| true.into())),
+        ("param", texts("process.params")),
+        ("limit", texts("process.limits")),
+    ];
+    options
+        .into_iter()
+        .filter_map(|(name, value)| Some((name.to_owned(), value?)))
+        .collect()
 }
 
 fn parse_nodes(text: &str) -> Option<Nodes> {

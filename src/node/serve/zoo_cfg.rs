@@ -73,7 +73,7 @@ impl<'a> Replacement<'a> {
         with(zoo_cfg)
     }
 
-    pub(super) fn serve(&self) -> Result<Code, Failed> {
+    pub(super) fn serve(&self, remembered: &super::Remembered) -> Result<Code, Failed> {
         if !self.is_protected() {
             return Err(Failed::usage(UNPROTECTED));
         }
@@ -86,11 +86,21 @@ impl<'a> Replacement<'a> {
             self.export_standalone()?;
         }
         if let Some(backup) = &self.args.restore {
-            return self.restore(backup);
+            let code = self.restore(backup)?;
+            return remembered.save(&self.data).map(|()| code);
         }
         directory::save(&self.data, &self.layout, true)?;
-        node_after(&self.node_args(), |plan, node| {
-            self.handover()?.take_over(plan, node)
+        let directories = crate::node::founding::Directories {
+            parent: &self.data,
+            nodes: &self.layout.own_nodes,
+        };
+        let mut own = self.node_args();
+        // ZooKeeper's data needs no consent. `--new-state` is then given for a state that the import has just written.
+        directories.are_new(own.new_state)?;
+        own.new_state &= !self.zoo_cfg.directories.data.join("version-2").exists();
+        node_after(&own, |plan, node| {
+            self.handover()?.take_over(plan, node)?;
+            remembered.save(&self.data)
         })
     }
 
@@ -149,7 +159,7 @@ impl<'a> Replacement<'a> {
                 "warning: the start also needs `--insecure` or `--tls DIRECTORY`; add that here too, to check the certificates",
             );
         } else if !own.insecure {
-            check_is_protected(&setup)?;
+            check_is_protected(&setup, true)?;
         }
         Ok(())
     }

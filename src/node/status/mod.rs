@@ -288,6 +288,11 @@ fn warnings(status: &Json, said: &mut Said) -> Vec<String> {
     });
     let certificates =
         list("certificate_warnings").filter_map(|text| Some(format!("warns: {}", text.as_str()?)));
+    let keyless = list("links").filter(|link| link["lacks_key"] == true).filter_map(|link| {
+        let node = link["node"].as_str()?;
+        Some(format!("warns: {node} lacks this node's key, which guards the node ports once all have it; give it a copy of `cluster.key`, and restart it"))
+    });
+    let certificates = certificates.chain(keyless);
     let warnings = list("processes")
         .filter_map(Json::as_object)
         .flat_map(Map::values)

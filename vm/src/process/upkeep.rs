@@ -3,6 +3,7 @@
 use super::{Failure, Mode, Process};
 use crate::base::barrier::black_box;
 use crate::base::error::{ErrorCode, Stop};
+use crate::base::seeded::SplitMix64;
 use crate::base::trap::Trap;
 use crate::codec::frame::CRC_BYTES;
 use crate::gate::Gate;
@@ -10,7 +11,7 @@ use crate::gate::agree::{agree, both};
 use crate::gate::record::{RECORD_HEADER, RECORD_MAGIC, is_intact};
 use crate::lane::{Lane, inspect};
 use crate::memory::reclaim::{Edits, Heap, Reclaim, Step, Usage};
-use crate::memory::state::{ORDINAL, StateCopy, TIME};
+use crate::memory::state::{ORDINAL, RANDOM, StateCopy, TIME};
 use crate::storage::defragment::defragmented;
 use crate::storage::redo::each_run;
 use crate::storage::schema::types_of;
@@ -83,16 +84,27 @@ impl<M: Mode> Process<M> {
 
     /// Moves the time of the last input and the deadlines of all timers, and returns the redo record.
     pub fn shift_time(&mut self, micros: i64) -> Result<Vec<u8>, Failure> {
+        self.edit(|lane, copy| plan_shift(lane, copy, black_box(micros)))
+    }
+
+    /// Mixes a number into the state of the random generator, and returns the redo record.
+    pub fn reseed(&mut self, seed: u64) -> Result<Vec<u8>, Failure> {
+        self.edit(|lane, copy| plan_reseed(lane, copy, black_box(seed)))
+    }
+
+    /// Applies the record that both lanes plan.
+    fn edit(
+        &mut self,
+        plan: impl Fn(&mut Lane, &StateCopy) -> Option<Vec<u8>>,
+    ) -> Result<Vec<u8>, Failure> {
         if self.trap.is_some() {
             return Err(Failure::Stopped);
         }
         let planned = self.repairing(|process| {
             let (lanes, copies) = process.gate.parts_mut();
             let last = copies.len() - 1;
-            let mut record = |side: usize| {
-                plan_shift(&mut lanes[side], &copies[side], black_box(micros))
-                    .ok_or(Stop::from(Trap::State))
-            };
+            let mut record =
+                |side: usize| plan(&mut lanes[side], &copies[side]).ok_or(Stop::from(Trap::State));
             agree(record(0), record(last), Trap::State)
         });
         planned
@@ -194,6 +206,15 @@ fn plan_shift(lane: &mut Lane, copy: &StateCopy, micros: i64) -> Option<Vec<u8>>
             .word(address)
             .saturating_add_signed(micros);
         edits.write(address, time.min(i64::MAX as u64));
+    }
+    record_of(lane, copy, edits)
+}
+
+/// The old state stays a part of the new one, so whoever knows only the seed cannot predict the numbers.
+fn plan_reseed(lane: &mut Lane, copy: &StateCopy, seed: u64) -> Option<Vec<u8>> {
+    let (mut seeded, mut edits) = (SplitMix64(seed), Edits::default());
+    for address in RANDOM..RANDOM + 4 {
+        edits.write(address, Heap(copy.words()).word(address) ^ seeded.word());
     }
     record_of(lane, copy, edits)
 }

@@ -47,7 +47,9 @@ impl Plan {
                 .into_keys()
                 .collect();
         }
-        warn_of_open_routes(&self.programs[served], http.expose.as_deref());
+        if http.expose.is_none() {
+            name_hidden_routes(&self.programs[served]);
+        }
         // The node raises its limit to the hard one, and needs descriptors for its log and its links.
         if let Ok((_, files)) = getrlimit(Resource::RLIMIT_NOFILE) {
             let half = usize::try_from(files / 2).unwrap_or(usize::MAX);
@@ -87,7 +89,7 @@ impl Plan {
 }
 
 impl HttpPort {
-    /// Refuses a port that other machines could reach without TLS.
+    /// Refuses a port that other machines could reach without TLS, or without a credential.
     pub fn check_is_protected(&self) -> Result<(), Failed> {
         let Settings { listen, tokens, .. } = &self.settings;
         match &self.tls {
@@ -96,9 +98,9 @@ impl HttpPort {
             Some(tls)
                 if tokens.is_none() && tls.client_certificates != ClientCertificates::Required =>
             {
-                log::warn!(
-                    "anyone who reaches {listen} can call the service; require tokens or client certificates"
-                );
+                return Err(Failed::usage(format!(
+                    "anyone who reaches {listen} could call the service; add `--token-file` or `--client-certificates`, or allow it with `--insecure`"
+                )));
             }
             Some(_) => {}
         }
@@ -106,18 +108,13 @@ impl HttpPort {
     }
 }
 
-fn warn_of_open_routes(program: &Program, expose: Option<&[String]>) {
-    let sent = pasc_core::service::sent_messages(program);
-    for route in pasc_core::service::routes(program)
-        .into_iter()
-        .filter(|it| sent.contains(&(*it, true)))
-    {
+fn name_hidden_routes(program: &Program) {
+    let routes = pasc_core::service::routes(program).into_iter();
+    for route in routes.filter(|it| pasc_core::service::is_for_self(program, *it)) {
         let name = program.message_name(route);
-        if expose.is_none_or(|names| names.contains(&name)) {
-            log::warn!(
-                "the program sends `{name}` to itself, but any caller can send it too; to prevent that, declare it as `message {name} internal`"
-            );
-        }
+        log::info!(
+            "`{name}` is no route, because the program sends it only to itself; if callers need it, list all routes with `--expose`"
+        );
     }
 }
 

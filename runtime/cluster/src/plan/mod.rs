@@ -2,6 +2,7 @@
 
 mod check;
 mod http;
+mod key;
 mod secrets;
 mod tls;
 
@@ -278,6 +279,7 @@ impl Plan {
             listen,
             peer_places,
             tls,
+            key: None,
             ports: self.ports(node)?,
             metrics,
             scrub_memory: Duration::from_micros(self.config.nodes.scrub.0),

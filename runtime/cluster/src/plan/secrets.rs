@@ -32,7 +32,7 @@ impl Plan {
                 secrets.push((member.address.clone(), name.clone(), secret.to_owned()));
             }
         }
-        self.secrets = secrets;
+        self.secrets.extend(secrets);
         Ok(())
     }
 

@@ -36,22 +36,25 @@ impl Plan {
         address: SocketAddr,
     ) -> Result<Endpoint, Failed> {
         let Some(tls) = &self.config.tls else {
-            return Ok(address.into());
+            return Ok(Endpoint::from(address).with_key(self.find_key(), name));
         };
         let files = self.files(node, ADMIN, [&tls.admin_certificate, &tls.admin_key]);
         if !tls.is_required() && !files.certificate.exists() {
-            return Ok(address.into());
+            return Ok(Endpoint::from(address).with_key(self.find_key(), name));
         }
         let tls = NodeTls {
             files,
             place,
             is_required: tls.is_required(),
         };
-        Endpoint::with_tls(address, name, &tls).map_err(|why| {
-            Failed::io(format!(
-                "{why}. This cluster uses TLS, so tools need an administrator's certificate"
-            ))
-        })
+        let endpoint = Endpoint::with_tls(address, name, &tls);
+        endpoint
+            .map(|it| it.with_key(self.find_key(), name))
+            .map_err(|why| {
+                Failed::io(format!(
+                    "{why}. This cluster uses TLS, so tools need an administrator's certificate"
+                ))
+            })
     }
 
     /// The directory of the TLS files that the cluster file does not name.
@@ -108,21 +111,27 @@ impl Plan {
     }
 }
 
-/// Refuses a node that other machines could reach without TLS. Once its node port requires TLS, a plain port for
-/// clients is taken as a choice, and only logged.
-pub fn check_is_protected(setup: &Setup) -> Result<(), Failed> {
+/// Refuses a node that other machines could reach without TLS, or whose clients there would need no credential. Once its node port
+/// requires TLS, a plain port for clients is taken as a choice, and only logged.
+pub fn check_is_protected(setup: &Setup, has_credentials: bool) -> Result<(), Failed> {
     let requires_tls = setup.tls.as_ref().is_some_and(|tls| tls.is_required);
     for port in &setup.ports {
-        let is_plain = port.tls.is_none();
-        match check_is_local(port.listen) {
-            Err(_) if is_plain && requires_tls => {
-                log::warn!(
-                    "clients from other machines can connect to {} without TLS",
-                    port.listen
-                )
-            }
-            Err(failed) if is_plain => return Err(failed),
-            _ => {}
+        let Err(failed) = check_is_local(port.listen) else {
+            continue;
+        };
+        let is_certified = |tls: &PortTls| tls.client_certificates == ClientCertificates::Required;
+        if port.tls.is_none() && !requires_tls {
+            return Err(failed);
+        } else if !has_credentials && !port.tls.as_ref().is_some_and(is_certified) {
+            return Err(Failed::usage(format!(
+                "anyone who reaches {} could read and change the data; require a password or client certificates, or allow it with `--insecure`",
+                port.listen
+            )));
+        } else if port.tls.is_none() {
+            log::warn!(
+                "clients from other machines can connect to {} without TLS",
+                port.listen
+            );
         }
     }
     match (check_is_local(setup.listen), &setup.tls) {

@@ -34,6 +34,8 @@ pub enum Occurrence<'o> {
     Copied(&'o str),
     /// A switch to another version has been committed or aborted.
     Switched,
+    /// In an embedded program, the handler of a timer or of a message to `self` has failed with this error.
+    Failed(&'o str),
 }
 
 pub trait Driver {

@@ -3,6 +3,7 @@
 //! [`crate::service::mail`] explains why none is lost or handled twice. That holds only if the turn cannot end between the handlers of
 //! the two processes, so every failure here halts the node before it commits.
 
+use super::Occurrence;
 use super::{Core, Driver, QUEUED_INPUTS_PER_TURN};
 use crate::error::Halt;
 use crate::header;
@@ -92,16 +93,24 @@ impl Core {
         Ok(problem)
     }
 
-    /// Puts a timer back if its handler would send to a full receiver, and returns whether it has.
-    pub(super) fn defers_timer(&mut self, process: usize, timer: &[u8]) -> Result<bool, Halt> {
+    /// Puts the timer back if its handler would send to a full receiver.
+    pub(super) fn fire_embedded_timer(
+        &mut self,
+        driver: &mut impl Driver,
+        process: usize,
+        timer: &[u8],
+    ) -> Result<(), Halt> {
         if process == PROGRAM
             && self.full_receiver(timer)?.is_some()
             && let Instance::Ordinary(hosted) = self.processes.hosted(PROGRAM)
         {
             hosted.retry_later(timer, self.clock.now());
-            return Ok(true);
+        } else if !self.deliver(driver, process, timer)?
+            && let Some(End::Failed(error)) = self.processes.take_rejection()
+        {
+            driver.note(process, Occurrence::Failed(&error.to_string()));
         }
-        Ok(false)
+        Ok(())
     }
 
     /// Runs messages to `self` until none is left or the time is up.
@@ -147,17 +156,18 @@ impl Core {
         } else {
             // A refusal must not come from a bit that has flipped in the message.
             Frame::parse(&message).map_err(|_| Damaged(NAME))?;
-            let end = self.processes.take_rejection();
-            if end == Some(End::Unhandled) {
-                self.log.frequent(
-                    Level::Warning,
-                    "dropped a message to `self` that no handler accepts",
-                );
+            match self.processes.take_rejection() {
+                Some(end) if lacks_room(&end) => mail::ROOM.to_owned(),
+                Some(End::Failed(error)) => {
+                    driver.note(PROGRAM, Occurrence::Failed(&error.to_string()));
+                    mail::FAILED.to_owned()
+                }
+                _ => {
+                    let text = "dropped a message to `self` that no handler accepts";
+                    self.log.frequent(Level::Warning, text);
+                    return Ok(());
+                }
             }
-            if !end.is_some_and(lacks_room) {
-                return Ok(());
-            }
-            mail::ROOM.to_owned()
         };
         let [input, _] = twice(NAME, |_| mail::wait(&queue, &message))?;
         self.tell_mail(driver, &input)
@@ -252,7 +262,12 @@ impl Core {
     fn tell_mail(&mut self, driver: &mut impl Driver, input: &[u8]) -> Result<(), Halt> {
         if self.deliver(driver, MAIL, input)? {
             Ok(())
-        } else if self.processes.take_rejection().is_some_and(lacks_room) {
+        } else if self
+            .processes
+            .take_rejection()
+            .as_ref()
+            .is_some_and(lacks_room)
+        {
             Err(out_of_memory(mail::ADDRESS))
         } else {
             Err(Damaged(NAME).into())
@@ -265,6 +280,6 @@ fn sender_of(input: &[u8]) -> Option<&[u8]> {
     header::sender(input).filter(|_| input.starts_with(&pasc_vm::frame::MAGIC))
 }
 
-fn lacks_room(end: End) -> bool {
+fn lacks_room(end: &End) -> bool {
     matches!(end, End::Failed(error) if matches!(error.code, ErrorCode::StateFull | ErrorCode::OutOfMemory))
 }

@@ -168,7 +168,9 @@ impl Core {
                 let Some(timer) = self.processes.take_due_timer(process, now) else {
                     break;
                 };
-                if !(self.is_embedded && self.defers_timer(process, &timer)?) {
+                if self.is_embedded {
+                    self.fire_embedded_timer(driver, process, &timer)?;
+                } else {
                     self.deliver(driver, process, &timer)?;
                 }
             }

@@ -14,6 +14,8 @@ pub enum Error {
     Files(#[from] Lost),
     #[error("`{0}`: {1}")]
     Process(String, ProcessError),
+    #[error("`on start` of `{0}` fails, so nothing was founded: {1}")]
+    OnStart(String, Box<RuntimeError>),
     /// Not even a salvage can use the files. The text names the damaged snapshot.
     #[error("{0}. The log is of no use without it, so nothing can be salvaged")]
     NothingLeft(String),

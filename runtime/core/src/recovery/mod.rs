@@ -6,6 +6,7 @@ mod offline;
 mod open;
 mod partial;
 mod services;
+mod trial;
 
 pub use error::{Error, ProcessError};
 pub use heal::{Peers, empty_process};
@@ -15,3 +16,4 @@ pub use offline::{
 };
 pub(crate) use open::Opener;
 pub use services::Completed;
+pub use trial::try_start;

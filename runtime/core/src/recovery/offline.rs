@@ -327,6 +327,19 @@ impl Offline {
         Ok(())
     }
 
+    /// Tells a program that divides its data among nodes not to wait for the shares of the others.
+    pub fn announce_force(&mut self) -> Result<(), Error> {
+        let notices = self.processes.iter().filter_map(|process| {
+            let (address, program) = (process.address(), &process.origin.program);
+            let message = pasc_host::control::find_message(program, "PascForced", &[]);
+            Some((pasc_host::control::input(message, &address, &[])?, address))
+        });
+        for (input, address) in Vec::from_iter(notices) {
+            self.deliver(&address, &input)?;
+        }
+        Ok(())
+    }
+
     /// A replicated program can be ahead of its Paxos server, which may even be empty. The new log must continue after both.
     fn align_logs(&mut self) -> Result<(), Error> {
         let mut positions = Vec::new();

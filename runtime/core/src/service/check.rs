@@ -35,6 +35,12 @@ pub fn routes(program: &Program) -> Vec<MessageId> {
     all.filter(is_route).collect()
 }
 
+/// Whether the program sends this message to `self`, and to nobody else. Callers can send it only if it is exposed by name.
+pub fn is_for_self(program: &Program, message: MessageId) -> bool {
+    let sent = sent_messages(program);
+    sent.contains(&(message, true)) && !sent.contains(&(message, false))
+}
+
 /// A reason why a program cannot be replicated.
 #[derive(Debug, thiserror::Error)]
 #[error("{file}:{line}: {reason}\n   | {source_line}")]

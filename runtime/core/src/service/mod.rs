@@ -45,7 +45,7 @@ mod tests;
 mod versions;
 
 pub use bundle::bundle;
-pub use check::{Refusal, is_reserved, refusals, routes, sent_messages};
+pub use check::{Refusal, is_for_self, is_reserved, refusals, routes, sent_messages};
 pub use error::{BadFrame, Error};
 pub use offers::{OFFER_ID, describe_offer};
 pub use pasc_host::version::{Version, is_replicated, max_state_words};

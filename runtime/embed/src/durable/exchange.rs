@@ -3,7 +3,6 @@
 //! The node answers calls in order. Each caller verifies its own receipt and reply, so damage here can fail a call, but cannot
 //! give it a wrong answer.
 
-use super::letters::{Reader, TakenLetters};
 use crate::error::Error;
 use crate::events::Events;
 use crate::lock;
@@ -39,7 +38,6 @@ struct State {
     events: Events,
     /// Copies of the stored letters that nobody has taken yet. The sizes of the mailboxes bound them.
     letters: VecDeque<Vec<u8>>,
-    taken: TakenLetters,
     is_stopping: bool,
     end: Option<Result<(), String>>,
 }
@@ -91,19 +89,9 @@ impl Exchange {
         .await
     }
 
-    /// Acknowledges the reader's last letter first.
-    pub(super) async fn next_event(&self, reader: Reader) -> Result<Vec<u8>, Error> {
-        {
-            let mut state = lock(&self.state);
-            let acknowledgements = state.taken.finish(Some(reader));
-            state.send(&acknowledgements);
-        }
+    pub(super) async fn next_event(&self) -> Result<Vec<u8>, Error> {
         self.wait_for(|state| state.pop_event().or(state.stopped().map(Err)))
             .await
-    }
-
-    pub(super) fn with_taken(&self, change: impl FnOnce(&mut TakenLetters)) {
-        change(&mut lock(&self.state).taken);
     }
 
     /// Stops the node so that it starts again. It then hands out all stored letters, including any whose copy was damaged.
@@ -116,13 +104,8 @@ impl Exchange {
         lock(&self.state).is_stopping
     }
 
-    /// `reader` is the clone that closes the handle, unless all are gone.
-    pub(super) fn stop(&self, reader: Option<Reader>) {
+    pub(super) fn stop(&self) {
         let mut state = lock(&self.state);
-        let acknowledgements = state.taken.finish(reader);
-        if !std::thread::panicking() {
-            state.send(&acknowledgements);
-        }
         state.is_stopping = true;
         state.node.iter().for_each(|(_, stopper)| stopper.stop());
     }
@@ -165,6 +148,10 @@ impl Exchange {
         for pending in interrupted {
             let _ = pending.caller.send(Err(Error::Interrupted(why.to_owned())));
         }
+    }
+
+    pub(super) fn note_failure(&self, text: &str) {
+        self.change(|state| state.events.note_failure(text));
     }
 
     pub(super) fn end(&self, result: Result<(), String>) {
@@ -241,7 +228,6 @@ impl State {
 
     fn send(&mut self, frames: &[u8]) {
         match &self.node {
-            _ if frames.is_empty() => {}
             Some((inlet, _)) => inlet.send(frames),
             None => self.unsent.extend(frames),
         }

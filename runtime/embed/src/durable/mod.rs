@@ -1,7 +1,6 @@
 //! A program whose state is on disk. It runs in a node without ports, on a thread of its own.
 
 mod exchange;
-mod letters;
 mod supervisor;
 
 use crate::codec::{Codec, DEFAULT_SENDER};
@@ -33,38 +32,14 @@ use supervisor::Supervisor;
 /// waits without blocking.
 pub struct Durable<Request, Reply> {
     codec: Arc<Codec<Request, Reply>>,
-    link: Link,
-}
-
-/// What one clone of the handle has of the node.
-struct Link {
     supervisor: Arc<Supervisor>,
-    reader: letters::Reader,
-}
-
-impl Link {
-    fn new(supervisor: Arc<Supervisor>) -> Link {
-        let reader = supervisor.exchange.next_number();
-        Link { supervisor, reader }
-    }
-
-    fn exchange(&self) -> &exchange::Exchange {
-        &self.supervisor.exchange
-    }
-}
-
-impl Drop for Link {
-    fn drop(&mut self) {
-        self.exchange()
-            .with_taken(|taken| taken.drop_reader(self.reader, std::thread::panicking()));
-    }
 }
 
 impl<Request, Reply> Clone for Durable<Request, Reply> {
     fn clone(&self) -> Self {
         Durable {
             codec: self.codec.clone(),
-            link: Link::new(self.link.supervisor.clone()),
+            supervisor: self.supervisor.clone(),
         }
     }
 }
@@ -72,14 +47,43 @@ impl<Request, Reply> Clone for Durable<Request, Reply> {
 impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     Durable<Request, Reply>
 {
-    /// Checks both types against the program, and recovers its state from the directory. The directory is created if
-    /// necessary, made private, and locked.
+    /// Checks both types against the program, and recovers its state from the directory, which is made private and locked.
+    ///
+    /// It fails if the directory has no state, as when its disk is not mounted. With `PASC_THROWAWAY=1` in the environment, it acts as
+    /// [`open_or_create`](Self::open_or_create).
     pub async fn open(program: Program, directory: impl AsRef<Path>) -> Result<Self, Error> {
+        let directory = directory.as_ref();
+        if !has_state(directory)? && !pasc_node::is_throwaway() {
+            return Err(Error::Start(format!(
+                "{} has no state; check the path and its disk, or start a new state with `Durable::create`",
+                directory.display()
+            )));
+        }
+        Self::open_or_create(program, directory).await
+    }
+
+    /// Starts a new state in the directory, and creates that if necessary. It fails if the directory has a state, or if `on start` fails.
+    pub async fn create(program: Program, directory: impl AsRef<Path>) -> Result<Self, Error> {
+        let directory = directory.as_ref();
+        if has_state(directory)? {
+            return Err(Error::Start(format!(
+                "{} has a state already; use `Durable::open`",
+                directory.display()
+            )));
+        }
+        Self::open_or_create(program, directory).await
+    }
+
+    /// Opens the directory's state, or starts a new one. It cannot tell a first start from a missing disk.
+    pub async fn open_or_create(
+        program: Program,
+        directory: impl AsRef<Path>,
+    ) -> Result<Self, Error> {
         let codec = Arc::new(Codec::new(&program)?);
         let directory = std::path::absolute(directory).map_err(Error::start)?;
-        let link = Link::new(Arc::new(Supervisor::spawn(program, directory)?));
-        link.exchange().opened().await?;
-        Ok(Durable { codec, link })
+        let supervisor = Arc::new(Supervisor::spawn(program, directory)?);
+        supervisor.exchange.opened().await?;
+        Ok(Durable { codec, supervisor })
     }
 
     /// Sends a request from the address `host`, and returns the reply. If you drop the future, the call may still take effect.
@@ -109,7 +113,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         sender: &str,
         request: &Request,
     ) -> Result<Result<Option<Reply>, Rejection>, Error> {
-        let exchange = self.link.exchange();
+        let exchange = &self.supervisor.exchange;
         let number = exchange.next_number();
         let frame = self.codec.encode(sender, number, request)?;
         self.codec.decode_reply(exchange.call(number, frame).await?)
@@ -118,23 +122,16 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
     /// Waits for the next event. The changes that led to it are on disk. Each event goes to only one caller, and dropping
     /// the future loses none.
     ///
-    /// If the event may be a letter, call [`keep`](Self::keep) at once, and [`acknowledge`](Self::acknowledge) when the work is done.
-    ///
-    /// Without `keep`, the next call on the same clone acknowledges the letter, and so does closing or dropping that clone. An early
-    /// return or a cancelled task then loses the letter. It comes again only after a crash, or a panic of the task that owns the clone.
+    /// A letter stays in its mailbox until you [`acknowledge`](Self::acknowledge) it. Otherwise it comes again when the directory is
+    /// next opened. If a timer or a message to `self` has failed, this returns [`Error::Background`], and you can call it again.
     pub async fn next_event(&self) -> Result<Event<Reply>, Error> {
-        let exchange = self.link.exchange();
-        let frame = exchange.next_event(self.link.reader).await?;
-        let event = self.codec.decode(&frame).inspect_err(|error| {
+        let exchange = &self.supervisor.exchange;
+        let frame = exchange.next_event().await?;
+        self.codec.decode(&frame).inspect_err(|error| {
             if matches!(error, Error::Interrupted(_)) {
                 exchange.restart();
             }
-        })?;
-        if let Some(id) = event.id {
-            let acknowledgement = acknowledgement(exchange.next_number(), &event.to, id)?;
-            exchange.with_taken(|taken| taken.add(id, self.link.reader, acknowledgement));
-        }
-        Ok(event)
+        })
     }
 
     /// Removes a letter from its mailbox, and returns once that is on disk. For any other event, and for a letter that is gone
@@ -143,7 +140,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         &self,
         event: &Event<Reply>,
     ) -> impl Future<Output = Result<(), Error>> + Send {
-        let exchange = self.link.exchange();
+        let exchange = &self.supervisor.exchange;
         let number = exchange.next_number();
         let frame = event.id.map(|id| acknowledgement(number, &event.to, id));
         async move {
@@ -157,20 +154,20 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         }
     }
 
-    /// Keeps a letter in its mailbox until you call [`acknowledge`](Self::acknowledge). If you never do, the letter comes again when
-    /// the directory is next opened. Call this right after [`next_event`](Self::next_event), whose next call would acknowledge it.
-    pub fn keep(&self, event: &Event<Reply>) {
-        if let Some(id) = event.id {
-            self.link.exchange().with_taken(|taken| taken.forget(id));
-        }
-    }
+    /// Names the default: a letter stays until you [`acknowledge`](Self::acknowledge) it.
+    pub fn keep(&self, _: &Event<Reply>) {}
 
     /// Stops the program for all clones, and waits until the directory is unlocked. If a failure has stopped the program,
-    /// returns that. It acknowledges the last letter of this clone, but none that another clone is still working on.
+    /// returns that.
     pub async fn close(&self) -> Result<(), Error> {
-        self.link.exchange().stop(Some(self.link.reader));
-        self.link.exchange().ended().await
+        self.supervisor.exchange.stop();
+        self.supervisor.exchange.ended().await
     }
+}
+
+fn has_state(directory: &Path) -> Result<bool, Error> {
+    pasc_node::has_state(directory)
+        .map_err(|error| Error::start(format_args!("{}: {error}", directory.display())))
 }
 
 fn acknowledgement(call: u64, owner: &str, id: u64) -> Result<Vec<u8>, Error> {

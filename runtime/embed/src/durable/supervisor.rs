@@ -48,7 +48,7 @@ impl Supervisor {
 
 impl Drop for Supervisor {
     fn drop(&mut self) {
-        self.exchange.stop(None);
+        self.exchange.stop();
         // Waking a task can drop it, and with it the last handle.
         let other = self
             .thread
@@ -71,6 +71,8 @@ fn supervise(
         let inlet = node.attach(CallReceipt::ADDRESS, move |frames| {
             receiver.receive(&frames)
         });
+        let listener = exchange.clone();
+        node.on_background_failure(move |text| listener.note_failure(text));
         exchange.connect(inlet, node.stopper());
 
         let started = Instant::now();
@@ -104,6 +106,9 @@ fn supervise(
 
 fn start(program: &Program, directory: &Path) -> Result<Node, Fatal> {
     let origin = program.origin(true)?;
+    if !pasc_node::has_state(directory)? {
+        pasc_core::recovery::try_start(&origin)?;
+    }
     let mail = mail::origin(origin.mode)?;
     let resident = |origin| Resident {
         origin,
@@ -135,6 +140,7 @@ fn start(program: &Program, directory: &Path) -> Result<Node, Fatal> {
         listen,
         peer_places: Vec::new(),
         tls: None,
+        key: None,
         ports: Vec::new(),
         metrics: None,
         scrub_memory: Duration::from_micros(defaults.scrub.0),

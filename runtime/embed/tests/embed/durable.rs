@@ -54,7 +54,7 @@ async fn create(name: &str) -> (Handle, PathBuf) {
     });
     let directory = crate::new_directory(name);
     (
-        Handle::open(program(SUM), &directory).await.unwrap(),
+        Handle::create(program(SUM), &directory).await.unwrap(),
         directory,
     )
 }
@@ -149,4 +149,60 @@ async fn large_calls_wait_for_room_and_the_log_is_shortened() {
     assert_eq!(add(&handle, 0).await, Ok(80));
     drop(handle);
     std::fs::remove_dir_all(directory).unwrap();
+}
+
+#[tokio::test]
+async fn only_create_founds_a_state() {
+    let directory = crate::new_directory("founding");
+    let why = |result: Result<Handle, Error>| result.err().unwrap().to_string();
+    let missing = Handle::open(program(SUM), &directory).await;
+    assert!(why(missing).contains("has no state"));
+    assert!(!directory.exists());
+
+    let failing = format!("{SUM}on start {{ assert sum > 0, \"not today\" }}");
+    let failed = Handle::create(program(&failing), &directory).await;
+    assert!(why(failed).contains("not today"));
+
+    drop(create("founding").await);
+    let again = Handle::create(program(SUM), &directory).await;
+    assert!(why(again).contains("has a state already"));
+    Handle::open(program(SUM), &directory).await.unwrap();
+}
+
+#[tokio::test]
+async fn a_failure_in_the_background_is_an_error_and_its_work_is_kept() {
+    let fixed = SUM.replace("is_ready: bool = false", "is_ready: bool = true");
+    let in_timer = fixed.replace(
+        "on timer later {",
+        "on timer later { assert sum > 0, \"too early\"\n",
+    );
+    let in_message = fixed.replace("set later in 1ms", "send self, Go {}")
+        + "message Go {}\non Go { assert sum > 0, \"too early\"; send \"ann\", Sum { sum } }";
+    for (name, source) in [("failing_timer", in_timer), ("failing_message", in_message)] {
+        let (handle, directory) = create(name).await;
+        drop(handle);
+        let handle = Handle::open(program(&source), &directory).await.unwrap();
+        handle.send("bob", &Request::Later).await.unwrap();
+        let failure = handle.next_event().await;
+        assert!(
+            matches!(&failure, Err(Error::Background(why)) if why.contains("too early")),
+            "{failure:?}"
+        );
+        handle.close().await.unwrap();
+
+        let handle = Handle::open(program(&source), &directory).await.unwrap();
+        handle
+            .call(&Request::Keep {
+                note: String::new(),
+            })
+            .await
+            .unwrap();
+        let event = loop {
+            match handle.next_event().await {
+                Err(Error::Background(_)) => {}
+                other => break other.unwrap(),
+            }
+        };
+        assert_eq!((&*event.to, event.message), ("ann", Sum { sum: 1 }));
+    }
 }

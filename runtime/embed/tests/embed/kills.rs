@@ -13,14 +13,20 @@ const PEOPLE: i64 = 100;
 
 async fn open(directory: &Path) -> Payroll {
     let source = PAYROLL.replace("for 5", "for 30");
-    Payroll::open(program(&source), directory).await.unwrap()
+    Payroll::open_or_create(program(&source), directory)
+        .await
+        .unwrap()
 }
 
-async fn next_slip(payroll: &Payroll) -> i64 {
-    match payroll.next_event().await.unwrap().message {
-        Reply::Slip { number } => number,
-        other => panic!("{other:?}"),
-    }
+/// Handles the next letter before it acknowledges it.
+async fn next_slip<T>(payroll: &Payroll, handle: impl FnOnce(i64) -> T) -> T {
+    let event = payroll.next_event().await.unwrap();
+    let Reply::Slip { number } = event.message else {
+        panic!("{event:?}");
+    };
+    let result = handle(number);
+    payroll.acknowledge(&event).await.unwrap();
+    result
 }
 
 async fn run_application(directory: &Path) {
@@ -31,7 +37,7 @@ async fn run_application(directory: &Path) {
             .await
             .unwrap();
         for _ in 0..PEOPLE {
-            eprintln!("{}", next_slip(&payroll).await);
+            next_slip(&payroll, |number| eprintln!("{number}")).await;
         }
     }
 }
@@ -80,7 +86,7 @@ async fn no_work_is_lost_or_doubled_and_no_letter_is_lost() {
         panic!("the last order has failed");
     };
     assert!(ordered > kills * PEOPLE);
-    let rest = async { while note(next_slip(&payroll).await) < ordered {} };
+    let rest = async { while next_slip(&payroll, &mut note).await < ordered {} };
     let patience = std::time::Duration::from_secs(900);
     tokio::time::timeout(patience, rest)
         .await

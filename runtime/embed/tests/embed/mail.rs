@@ -25,7 +25,9 @@ pub(crate) enum Reply {
 pub(crate) type Payroll = Durable<Request, Reply>;
 
 async fn open(directory: &Path) -> Payroll {
-    Payroll::open(program(PAYROLL), directory).await.unwrap()
+    Payroll::open_or_create(program(PAYROLL), directory)
+        .await
+        .unwrap()
 }
 
 /// Returns once the mailbox is full, so the rest of the work waits.
@@ -44,6 +46,11 @@ async fn paid(payroll: &Payroll) -> i64 {
     }
 }
 
+async fn finish_slip(payroll: &Payroll, number: i64) {
+    let event = expect_slip(payroll, number).await;
+    payroll.acknowledge(&event).await.unwrap();
+}
+
 async fn expect_slip(payroll: &Payroll, number: i64) -> Event<Reply> {
     let event = payroll.next_event().await.unwrap();
     assert_eq!(event.message, Reply::Slip { number });
@@ -54,7 +61,7 @@ async fn expect_slip(payroll: &Payroll, number: i64) -> Event<Reply> {
 async fn work_and_letters_go_on_after_each_close() {
     let (mut payroll, directory) = begin("mail_close", 40).await;
     for number in 1..=40 {
-        expect_slip(&payroll, number).await;
+        finish_slip(&payroll, number).await;
         if number % 7 == 0 {
             payroll.close().await.unwrap();
             payroll = open(&directory).await;
@@ -64,10 +71,9 @@ async fn work_and_letters_go_on_after_each_close() {
 }
 
 #[tokio::test]
-async fn a_letter_comes_again_unless_its_task_has_finished_it() {
+async fn a_letter_comes_again_unless_it_is_acknowledged() {
     let (payroll, directory) = begin("mail_again", 5).await;
     let kept = expect_slip(&payroll, 1).await;
-    payroll.keep(&kept);
     let worker = payroll.clone();
     let task = tokio::spawn(async move {
         expect_slip(&worker, 2).await;
@@ -75,7 +81,6 @@ async fn a_letter_comes_again_unless_its_task_has_finished_it() {
     });
     assert!(task.await.is_err());
     let finished = expect_slip(&payroll, 3).await;
-    payroll.keep(&finished);
     for _ in 0..2 {
         payroll.acknowledge(&finished).await.unwrap();
     }
@@ -87,16 +92,17 @@ async fn a_letter_comes_again_unless_its_task_has_finished_it() {
     let payroll = open(&directory).await;
     assert_eq!(expect_slip(&payroll, 1).await, kept);
     expect_slip(&payroll, 2).await;
+    expect_slip(&payroll, 4).await;
     expect_slip(&payroll, 5).await;
 }
 
 #[tokio::test]
 async fn a_full_mailbox_holds_back_calls_timers_and_work() {
     let (payroll, _) = begin("mail_full", 6).await;
-    // Neither clone may acknowledge the other's letter.
-    let other = payroll.clone();
-    expect_slip(&other, 1).await;
-    expect_slip(&payroll, 2).await;
+    let taken = [
+        expect_slip(&payroll, 1).await,
+        expect_slip(&payroll, 2).await,
+    ];
     payroll.send("ann", &Request::TipLater).await.unwrap();
     let rejection = payroll.try_call(&Request::Tip).await.unwrap().unwrap_err();
     assert_eq!(
@@ -109,6 +115,9 @@ async fn a_full_mailbox_holds_back_calls_timers_and_work() {
     // A reply is no letter.
     assert!(payroll.send("bank", &Request::Ask).await.unwrap().is_some());
 
+    for event in &taken {
+        payroll.acknowledge(event).await.unwrap();
+    }
     let mut rest = Vec::new();
     for _ in 0..5 {
         rest.push(payroll.next_event().await.unwrap().message);
@@ -154,14 +163,14 @@ async fn another_version_converts_the_waiting_messages_or_changes_nothing() {
         .replace("number: int", "urgent: bool = false, number: int");
     let payroll = Payroll::open(program(&wider), &directory).await.unwrap();
     for number in 1..=6 {
-        expect_slip(&payroll, number).await;
+        finish_slip(&payroll, number).await;
     }
     drop(payroll);
 
     let forced = program(&without_work).force_rollback();
     let payroll = Payroll::open(forced, &directory).await.unwrap();
     for number in 7..=11 {
-        expect_slip(&payroll, number).await;
+        finish_slip(&payroll, number).await;
     }
     assert_eq!(paid(&payroll).await, 11);
 }

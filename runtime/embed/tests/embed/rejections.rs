@@ -17,7 +17,7 @@ struct Split {
 #[tokio::test]
 async fn both_handles_tell_a_guard_an_assert_and_a_bug_apart() {
     let mut process = Process::<Split, Split>::start(program(SHARES)).unwrap();
-    let durable = Durable::<Split, Split>::open(program(SHARES), new_directory("rejections"))
+    let durable = Durable::<Split, Split>::create(program(SHARES), new_directory("rejections"))
         .await
         .unwrap();
     for (ways, cause) in [

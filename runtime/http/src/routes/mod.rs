@@ -133,7 +133,14 @@ impl Front {
         if self.must_hang_up(&head.headers, pages.first()) {
             return Err(io::ErrorKind::ConnectionAborted.into());
         }
-        Ok(self.response(head, pages, wishes, client.transcript)?)
+        let mut response = self.response(head, pages, wishes, client.transcript)?;
+        if upload.is_unfinished() {
+            let close = hyper::header::HeaderValue::from_static("close");
+            response
+                .headers_mut()
+                .insert(hyper::header::CONNECTION, close);
+        }
+        Ok(response)
     }
 
     /// nginx holds a 503 against a member only if it may resend the request, so never for a POST. It does count a closed connection.

@@ -58,7 +58,7 @@ impl Node {
     pub(super) fn hand_over(&mut self, visitor: Option<Visitor>) {
         match visitor {
             None => {}
-            Some(Visitor::Http(wire)) => self.sockets.monitor.serve(wire),
+            Some(Visitor::Http(wire, has_key)) => self.sockets.monitor.serve(wire, has_key),
             Some(Visitor::Tls(tcp)) => match self.sockets.peers.credentials() {
                 Some(credentials) => {
                     let poller = &self.sockets.network.poller;

@@ -94,6 +94,7 @@ pub(super) struct Front {
     outputs: Vec<u8>,
     health: Option<Box<dyn FrontHealth>>,
     deliver: Box<dyn FnMut(Vec<u8>) + Send>,
+    on_failure: Box<dyn FnMut(&str) + Send>,
 }
 
 impl Front {
@@ -103,6 +104,10 @@ impl Front {
 
     pub(super) fn push(&mut self, frame: &[u8]) {
         self.outputs.extend_from_slice(frame);
+    }
+
+    pub(super) fn note_failure(&mut self, text: &str) {
+        (self.on_failure)(text);
     }
 
     pub(super) fn flush(&mut self) {
@@ -132,9 +137,17 @@ impl Node {
             inlet: inlet.clone(),
             outputs: Vec::new(),
             health: None,
+            on_failure: Box::new(|_| {}),
             deliver: Box::new(deliver),
         });
         inlet
+    }
+
+    /// Tells the attached thread when the handler of a timer or of a message to `self` fails.
+    pub fn on_background_failure(&mut self, listener: impl FnMut(&str) + Send + 'static) {
+        if let Some(front) = &mut self.sockets.front {
+            front.on_failure = Box::new(listener);
+        }
     }
 
     /// Lets the attached thread take part in `/ready` and in stopping.

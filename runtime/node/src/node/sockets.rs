@@ -216,6 +216,9 @@ impl Driver for Sockets {
     }
 
     fn note(&mut self, _process: usize, occurrence: Occurrence) {
+        if let (Occurrence::Failed(text), Some(front)) = (occurrence, &mut self.front) {
+            front.note_failure(text);
+        }
         self.monitor.count(occurrence);
     }
 

@@ -7,18 +7,20 @@ use super::sockets::Sockets;
 use super::{Node, Pulse, cannot_watch};
 use crate::clients::Clients;
 use crate::hardware::Hardware;
+use crate::key::Lock;
 use crate::net::{Network, Poller};
 use crate::peers::{Link, Peers, Trust, ask_readiness};
 use crate::recorder::Recorder;
 use crate::setup::{NodeTls, Setup};
-use crate::status::Monitor;
+use crate::status::{Guard, Monitor};
 use crate::system::{Os, sync_latency};
 use crate::tls::{Usage, Watched};
 use crate::watchdog;
 use pasc_core::error::Failed;
 use pasc_core::logbook::Logbook;
 use pasc_core::node::{Audit, Core};
-use pasc_core::system::Level;
+use pasc_core::settings::Settings;
+use pasc_core::system::{Level, System};
 use std::sync::Arc;
 
 impl Node {
@@ -45,7 +47,21 @@ impl Node {
         let trust = trust.transpose()?;
         let mut listeners = Listeners::bind(&setup, &log)?;
         let requires_tls = trust.as_ref().is_some_and(Trust::is_required);
-        let mut monitor = Monitor::new(&setup, capacity.http, requires_tls, poller.waker(), &log);
+        let lock = setup.key.take().map(|key| {
+            let Settings {
+                node, directory, ..
+            } = &setup.settings;
+            Arc::new(Lock::new(key, node, directory, system.random().max(1)))
+        });
+        // A node without peers has nobody to wait for.
+        if let Some(lock) = lock.as_ref().filter(|_| setup.settings.peers.is_empty()) {
+            lock.enforce().map_err(Failed::Disk)?;
+        }
+        let guard = Guard {
+            requires_tls,
+            lock: lock.clone(),
+        };
+        let mut monitor = Monitor::new(&setup, capacity.http, guard, poller.waker(), &log);
         if let Some(address) = setup.metrics {
             let address = monitor
                 .listen(address)
@@ -85,7 +101,7 @@ impl Node {
 
         let mut sockets = Sockets {
             network: Network { poller, routes },
-            peers: Peers::new(links.collect(), trust, &setup.residents, &log),
+            peers: Peers::new(links.collect(), trust, lock, &setup.residents, &log),
             clients: Clients::new(earlier, &core.clock, &log),
             front: None,
             monitor,

@@ -1,6 +1,7 @@
 //! The connections to the node port. A guest is another node, a tool that sends frames, or a client of HTTP or TLS that
 //! has not been recognised yet. After its handshake, a TLS client becomes a guest again.
 
+use crate::key::{self, Lock, PROOF_BYTES};
 use crate::net::framing::{FrameReader, Outgoing};
 use crate::net::stream::try_io;
 use crate::net::{
@@ -17,6 +18,7 @@ use pasc_vm::frame::MAGIC;
 use slab::Slab;
 use std::io::Read;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::Instant;
 
 /// Who is at the other end.
@@ -34,7 +36,8 @@ pub(super) enum Standing {
 
 /// A guest that speaks no frames.
 pub(crate) enum Visitor {
-    Http(Wire),
+    /// With whether it has proved the key.
+    Http(Wire, bool),
     Tls(TcpStream),
 }
 
@@ -50,6 +53,9 @@ struct Guest {
     socket: Socket,
     standing: Standing,
     certificate: Option<Certificate>,
+    has_key: bool,
+    /// A connection gets one attempt.
+    has_tried_key: bool,
     /// For the log. A socket forgets it when the other side resets the connection.
     ip: Option<IpAddr>,
     reader: FrameReader,
@@ -60,12 +66,14 @@ struct Guest {
 
 pub(crate) struct Guests {
     all: Slab<Guest>,
+    lock: Option<Arc<Lock>>,
     log: Logbook,
 }
 
 impl Guests {
-    pub(super) fn new(log: &Logbook) -> Guests {
+    pub(super) fn new(lock: Option<Arc<Lock>>, log: &Logbook) -> Guests {
         Guests {
+            lock,
             all: Slab::new(),
             log: log.clone(),
         }
@@ -78,6 +86,8 @@ impl Guests {
             self.all.insert(Guest {
                 socket,
                 certificate,
+                has_key: false,
+                has_tried_key: false,
                 ip,
                 standing: Standing::Silent(Instant::now()),
                 reader: FrameReader::default(),
@@ -115,7 +125,7 @@ impl Guests {
     /// Decides by the first bytes, once and for all, which protocol a guest speaks.
     fn detect_protocol(&mut self, index: usize, poller: &mut Poller) -> Option<Visitor> {
         let guest = &mut self.all[index];
-        let mut first = [0; MAGIC.len()];
+        let mut first = [0; PROOF_BYTES];
         let is_plain = guest.socket.wire().session().is_none();
         match try_io(|| guest.socket.wire_mut().peek(&mut first))? {
             Ok(0) | Err(_) => _ = self.all.remove(index).socket.unwatch(poller),
@@ -123,13 +133,27 @@ impl Guests {
                 let (tcp, _) = self.all.remove(index).socket.unwatch(poller)?.into_parts();
                 return Some(Visitor::Tls(tcp));
             }
-            Ok(count) if first[0].is_ascii_uppercase() && first[..count] != MAGIC[..count] => {
-                return self
-                    .all
-                    .remove(index)
-                    .socket
-                    .unwatch(poller)
-                    .map(Visitor::Http);
+            Ok(PROOF_BYTES) if is_plain && first[0] == key::FIRST_BYTE && !guest.has_tried_key => {
+                let is_read = guest.socket.wire_mut().read_exact(&mut first).is_ok();
+                guest.has_key = is_read
+                    && self
+                        .lock
+                        .as_ref()
+                        .is_some_and(|lock| lock.opens_for(&first));
+                guest.has_tried_key = true;
+                return self.detect_protocol(index, poller);
+            }
+            Ok(..PROOF_BYTES)
+                if is_plain && first[0] == key::FIRST_BYTE && !guest.socket.is_ending() => {}
+            Ok(count)
+                if first[0].is_ascii_uppercase()
+                    && !first[..count]
+                        .iter()
+                        .zip(MAGIC)
+                        .all(|(own, magic)| *own == magic) =>
+            {
+                let guest = self.all.remove(index);
+                return Some(Visitor::Http(guest.socket.unwatch(poller)?, guest.has_key));
             }
             // A lone `P` may still become `POST`.
             Ok(1) if is_plain && first[0] == MAGIC[0] && !guest.socket.is_ending() => {}
@@ -277,6 +301,23 @@ impl Guests {
 
     pub(super) fn certificate(&self, index: usize) -> Option<&Certificate> {
         self.all.get(index)?.certificate.as_ref()
+    }
+
+    /// Whether it has neither the key nor a certificate, although the node has a key.
+    pub(super) fn lacks_key(&self, index: usize) -> bool {
+        self.lock.is_some()
+            && self
+                .all
+                .get(index)
+                .is_none_or(|it| !it.has_key && it.certificate.is_none())
+    }
+
+    pub(super) fn all_speaking(&self) -> Vec<usize> {
+        let speaking = self
+            .all
+            .iter()
+            .filter(|(_, it)| !matches!(it.standing, Standing::Silent(_)));
+        speaking.map(|(index, _)| index).collect()
     }
 
     /// What the log calls a guest.

@@ -38,6 +38,10 @@ impl Inflow {
         &self.node
     }
 
+    pub(super) fn run(&self) -> u64 {
+        self.run
+    }
+
     /// The index of the latest connection, which may have been closed since.
     pub(super) fn guest(&self) -> usize {
         self.guest

@@ -7,9 +7,10 @@
 use super::backlog::Backlog;
 use super::lookup::Lookup;
 use super::release::{PROTOCOL, ReleaseCheck};
-use super::signal::{Hello, LONGEST, Progress, Signal, denial};
+use super::signal::{Hello, KeyAnswer, LONGEST, Progress, Signal, denial};
 use super::trust::Trust;
 use crate::endpoint::Endpoint;
+use crate::key::{Lock, MISSING, Proof, Side};
 use crate::net::framing::{Flow, FrameReader, Outgoing};
 use crate::net::stream::{give_up_after, keep_alive, try_io};
 use crate::net::{Poller, Source, Wire};
@@ -26,7 +27,7 @@ use pasc_host::guard::Damaged;
 use pasc_vm::versions::introduction;
 use serde::Serialize;
 use std::hash::{Hash, Hasher};
-use std::io::{self, Read};
+use std::io::{self, Read, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -85,6 +86,13 @@ pub(crate) struct Link {
     refusal: Option<String>,
     /// Why the latest attempt with TLS has failed.
     tls_problem: Option<String>,
+    /// The peer's challenge, until the next attempt answers it.
+    challenge: Option<u64>,
+    /// What the present connection has begun with.
+    proof: Option<Proof>,
+    /// Whether the peer's last answer has proved the key. `None` before any, and if this node has no key.
+    has_key: Option<bool>,
+    enforces_key: bool,
     /// Whether the next attempt goes without TLS.
     falls_back: bool,
     /// Whether the peer has left the cluster or has not joined yet, so that a failure of the link is no cause for alarm.
@@ -109,6 +117,8 @@ pub(crate) struct LinkStatus {
     pub(crate) connected: bool,
     pub(crate) encrypted: bool,
     pub(crate) busy: bool,
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) lacks_key: bool,
     pub(crate) waiting_bytes: u64,
     pub(crate) lost: u64,
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -140,6 +150,10 @@ impl Link {
             release: ReleaseCheck::default(),
             refusal: None,
             tls_problem: None,
+            challenge: None,
+            proof: None,
+            has_key: None,
+            enforces_key: false,
             falls_back: false,
             is_outside: false,
             is_missed: false,
@@ -187,6 +201,7 @@ impl Link {
             connected: self.is_up(),
             encrypted: self.is_up() && self.is_encrypted(),
             busy: self.said_busy.is_some(),
+            lacks_key: self.has_key == Some(false),
             waiting_bytes: self.backlog.unsent_bytes() as u64,
             lost: self.backlog.lost(),
             refused: self.refusal.clone(),
@@ -199,7 +214,24 @@ impl Link {
         let (address, is_encrypted) = self.destination()?;
         let tls = credentials.filter(|_| is_encrypted);
         let tls = tls.map(|own| (own, self.node_name()));
-        Some(Endpoint::of_peer(address, tls))
+        Some(Endpoint::of_peer(address, tls, self.proof))
+    }
+
+    pub(super) fn allows_enforcing(&self) -> bool {
+        self.is_outside || self.has_key == Some(true)
+    }
+
+    pub(super) fn enforces_key(&self) -> bool {
+        self.enforces_key
+    }
+
+    /// Whether the answer counts. Once the key is enforced, whoever lacks it may have taken the port of a peer that is down.
+    fn check_key(&mut self, answer: Option<KeyAnswer>, lock: &Lock, run: u64) -> bool {
+        let answer =
+            answer.filter(|it| lock.key.accepts(Side::Callee, self.node(), run, &it.proof));
+        self.has_key = Some(answer.is_some());
+        self.enforces_key = answer.as_ref().is_some_and(|it| it.is_enforced);
+        answer.is_some() || self.is_encrypted() || !lock.is_enforced()
     }
 
     pub(super) fn note_busy(&mut self) {
@@ -355,6 +387,7 @@ impl Link {
     pub(super) fn handle_event(
         &mut self,
         membership: &Membership,
+        lock: Option<&Lock>,
         answers: &mut Vec<Signal>,
     ) -> Result<io::Result<()>, Damaged> {
         let is_new = match self.finish_connecting() {
@@ -362,7 +395,20 @@ impl Link {
             Err(error) => return Ok(Err(error)),
         };
         if is_new && let State::Up(connection) = &mut self.state {
+            let challenge = self
+                .challenge
+                .take()
+                .filter(|_| connection.wire.session().is_none());
+            let prove = |(lock, challenge): (&Lock, u64)| {
+                lock.key.prove(Side::Caller, &self.peer.name, challenge)
+            };
+            self.proof = lock.zip(challenge).map(prove);
+            // The socket is new, so it takes these few bytes. If not, the peer closes the connection.
+            if let Some(proof) = &self.proof {
+                let _ = connection.wire.tcp().write(proof);
+            }
             let hello = Signal::Hello(Hello {
+                challenge: lock.map(|_| challenge.unwrap_or(0)),
                 identity: membership.introduction()?,
                 to: self.peer.name.clone(),
                 run: membership.run(),
@@ -379,19 +425,36 @@ impl Link {
         &mut self,
         answer: Signal,
         membership: &mut Membership,
+        lock: Option<&Lock>,
     ) -> Result<Option<Identity>, Damaged> {
-        let (other, welcome, protocol) = match answer {
+        let (other, welcome, protocol, key) = match answer {
             Signal::Welcome {
                 identity,
                 progress,
                 protocol,
-            } => (identity, Some(progress), protocol),
-            Signal::Refused { identity, protocol } => (identity, None, protocol),
+                key,
+            } => (identity, Some(progress), protocol, key),
+            Signal::Refused {
+                identity,
+                protocol,
+                key,
+            } => (identity, None, protocol, key),
+            Signal::Challenge(challenge) => {
+                self.challenge = Some(challenge);
+                self.state = State::Down(Instant::now() + PATIENCE[0]);
+                return Ok(None);
+            }
             Signal::Received(below) => return self.backlog.acknowledge(below).map(|_| None),
             Signal::Hello(_) | Signal::Resume(_) | Signal::Denied(_) | Signal::Busy(_) => {
                 return Ok(None);
             }
         };
+        if lock.is_some_and(|lock| !self.check_key(key, lock, membership.run())) {
+            self.refusal = Some(MISSING.to_owned());
+            membership.note_refusal(&format!("{} at {}", self.node(), self.place()), MISSING);
+            self.fail();
+            return Ok(None);
+        }
         let mut checked = membership.check_callee(&other, self.node(), &self.place())?;
         if checked.is_ok() && !self.is_up() {
             checked = self.check_release(protocol);

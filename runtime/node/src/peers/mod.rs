@@ -7,6 +7,7 @@ mod backlog;
 mod busy;
 mod guests;
 mod inflow;
+mod keyed;
 mod link;
 mod lookup;
 mod notifier;
@@ -21,6 +22,7 @@ pub(crate) use readiness::ask_readiness;
 pub use signal::check_answer;
 pub(crate) use trust::Trust;
 
+use crate::key::Lock;
 use crate::net::{Network, Poller, Route, Source, header};
 use guests::Standing;
 use inflow::Inflow;
@@ -36,6 +38,7 @@ use pasc_vm::versions::INTRODUCTION;
 use release::PROTOCOL;
 use signal::{Hello, Signal};
 use std::hash::{Hash, Hasher};
+use std::sync::Arc;
 use std::time::Instant;
 
 /// The most nodes whose links are remembered.
@@ -48,6 +51,7 @@ pub(crate) struct Peers {
     /// The longest frame that a guest may send.
     longest: usize,
     trust: Option<Trust>,
+    lock: Option<Arc<Lock>>,
     notifier: BusyNotifier,
     log: Logbook,
 }
@@ -64,13 +68,15 @@ impl Peers {
     pub(crate) fn new(
         links: Vec<Link>,
         trust: Option<Trust>,
+        lock: Option<Arc<Lock>>,
         residents: &[Resident],
         log: &Logbook,
     ) -> Peers {
         let limit = |resident: &Resident| resident.origin.options.limits.message_bytes as usize;
         Peers {
             links,
-            guests: Guests::new(log),
+            guests: Guests::new(lock.clone(), log),
+            lock,
             inflows: Vec::new(),
             longest: residents
                 .iter()
@@ -93,6 +99,7 @@ impl Peers {
         network: &mut Network,
     ) -> Result<(), Damaged> {
         self.follow_credentials(network);
+        self.follow_key(network);
         if self.requires_tls() {
             self.guests.close_silent(network);
         }
@@ -202,9 +209,12 @@ impl Peers {
         poller: &mut Poller,
     ) -> Result<(), Damaged> {
         let mut answers = Vec::new();
-        let received = self.links[link].handle_event(membership, &mut answers)?;
+        let received =
+            self.links[link].handle_event(membership, self.lock.as_deref(), &mut answers)?;
         for answer in answers {
-            if let Some(other) = self.links[link].handle_answer(answer, membership)? {
+            if let Some(other) =
+                self.links[link].handle_answer(answer, membership, self.lock.as_deref())?
+            {
                 self.update_identity(membership, &other, poller)?;
                 self.update_notifier(membership)?;
             }
@@ -321,7 +331,9 @@ impl Peers {
         hello: &Hello,
         network: &mut Network,
     ) -> Result<(), Damaged> {
-        if !self.may_link(guest, &hello.identity.node, network) {
+        if self.challenges(guest, hello, network)
+            || !self.may_link(guest, &hello.identity.node, network)
+        {
             return Ok(());
         }
         let other = &hello.identity;
@@ -342,6 +354,7 @@ impl Peers {
             let refused = Signal::Refused {
                 identity: membership.introduction()?,
                 protocol: Some(PROTOCOL),
+                key: self.key_answer(hello.run),
             };
             self.guests
                 .send(guest, &refused.to_frame(), &mut network.poller);
@@ -394,6 +407,7 @@ impl Peers {
             identity: membership.introduction()?,
             progress: self.inflows[inflow].get()?.progress(),
             protocol: Some(PROTOCOL),
+            key: self.key_answer(self.inflows[inflow].get()?.run()),
         };
         self.answer(inflow, &welcome, poller);
         Ok(())

@@ -26,14 +26,18 @@ pub(super) enum Signal {
         identity: Identity,
         progress: Option<Progress>,
         protocol: Option<u32>,
+        key: Option<KeyAnswer>,
     },
     /// Answers `Hello`. The receiver ignores the rest of the connection.
     Refused {
         identity: Identity,
         protocol: Option<u32>,
+        key: Option<KeyAnswer>,
     },
     /// Says why a certificate does not allow what its holder has tried. The receiver then closes the connection.
     Denied(String),
+    /// Answers a `Hello` that has not answered this challenge. The sender connects again; see `key.rs`.
+    Challenge(u64),
     /// Gives the number of the next frame.
     Resume(u64),
     /// Acknowledges all frames below this number.
@@ -52,6 +56,15 @@ pub(super) struct Hello {
     pub(super) attempt: u64,
     /// See `release.rs`.
     pub(super) protocol: Option<u32>,
+    /// The challenge whose proof has come before this, or 0 to ask for one. `None` from a node without a key.
+    pub(super) challenge: Option<u64>,
+}
+
+/// Shows that the receiver of a `Hello` has the cluster's key.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct KeyAnswer {
+    pub(super) proof: Vec<u8>,
+    pub(super) is_enforced: bool,
 }
 
 /// How far a receiver has come with one run of a sender.

@@ -5,7 +5,7 @@
 //! | an administrator | send frames from any address |
 //! | a node of the cluster | open a link in its own name, send frames from its own processes, and ask for copies for them |
 //! | a node that this one does not know yet | open a link in its own name, and so learn the cluster's identity |
-//! | anybody without TLS, unless TLS is required | all of that |
+//! | anybody without TLS, unless TLS is required or the [key](crate::key) is enforced | all of that |
 
 use super::Peers;
 use super::guests::Standing;
@@ -88,6 +88,7 @@ impl Peers {
         let certificate = self.guests.certificate(guest);
         let checked = certificate.map_or(Ok(()), Certificate::check_admin);
         self.deny_flaw(guest, "a tool", checked, network)
+            && self.passes_lock(guest, "a tool", network)
     }
 
     /// Whether a guest may open a link as this node. If not, it is closed.
@@ -105,7 +106,7 @@ impl Peers {
             )),
             (Some(certificate), None) => certificate.check_node_role(node),
         };
-        self.deny_flaw(guest, node, checked, network)
+        self.deny_flaw(guest, node, checked, network) && self.passes_lock(guest, node, network)
     }
 
     /// Whether a linked node may send a frame from this address. The link stays open in any case, because the node may
@@ -171,7 +172,7 @@ impl Peers {
         checked.is_ok()
     }
 
-    fn deny(&mut self, guest: usize, name: &str, why: &str, network: &mut Network) {
+    pub(super) fn deny(&mut self, guest: usize, name: &str, why: &str, network: &mut Network) {
         self.log.refusal(&self.guests.describe(guest, name), why);
         // A tool without TLS explains a closed connection by itself.
         if self.guests.certificate(guest).is_some() {

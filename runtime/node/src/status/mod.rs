@@ -29,6 +29,7 @@ use std::io;
 use std::net::SocketAddr;
 use std::sync::Arc;
 use std::time::{Instant, UNIX_EPOCH};
+pub(crate) use web::Guard;
 use web::Web;
 
 pub(crate) struct Monitor {
@@ -43,7 +44,7 @@ impl Monitor {
     pub(crate) fn new(
         setup: &Setup,
         most_connections: usize,
-        requires_tls: bool,
+        guard: Guard,
         waker: Arc<Waker>,
         log: &Logbook,
     ) -> Monitor {
@@ -55,7 +56,7 @@ impl Monitor {
             ..Status::default()
         };
         Monitor {
-            web: Web::new(own.clone(), most_connections, requires_tls, waker, log),
+            web: Web::new(own.clone(), most_connections, guard, waker, log),
             started: Instant::now(),
             own,
             log: log.clone(),
@@ -73,8 +74,8 @@ impl Monitor {
     }
 
     /// Answers an HTTP request that has come to the node port.
-    pub(crate) fn serve(&self, wire: Wire) {
-        self.web.serve_node_port(wire);
+    pub(crate) fn serve(&self, wire: Wire, has_key: bool) {
+        self.web.serve_node_port(wire, has_key);
     }
 
     /// The requests for a backup that have come over HTTP.
@@ -95,7 +96,7 @@ impl Monitor {
                 self.own.alarms += 1;
                 self.own.divergences += u64::from(event == Event::Diverged);
             }
-            Occurrence::Reported(..) | Occurrence::Switched => {}
+            Occurrence::Reported(..) | Occurrence::Switched | Occurrence::Failed(_) => {}
         }
     }
 

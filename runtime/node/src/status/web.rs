@@ -9,6 +9,7 @@ use super::report::Status;
 use crate::backup::{self, BackupServer};
 use crate::copy::{self, CopyServer};
 use crate::error::is_descriptor_lost;
+use crate::key::{self, Lock};
 use crate::net::{Channel, Wire};
 use crate::{memory, watchdog};
 use mio::Waker;
@@ -43,8 +44,14 @@ pub(super) struct Web {
     most_connections: usize,
     port: Mutex<Option<SocketAddr>>,
     has_lost_port: AtomicBool,
-    requires_tls: bool,
+    guard: Guard,
     log: Logbook,
+}
+
+/// What protects the node port.
+pub(crate) struct Guard {
+    pub(crate) requires_tls: bool,
+    pub(crate) lock: Option<Arc<Lock>>,
 }
 
 /// What a client may ask for. Each level includes those before it.
@@ -62,7 +69,7 @@ impl Web {
     pub(super) fn new(
         first: Status,
         most_connections: usize,
-        requires_tls: bool,
+        guard: Guard,
         waker: Arc<Waker>,
         log: &Logbook,
     ) -> Arc<Web> {
@@ -77,7 +84,7 @@ impl Web {
             most_connections,
             port: Mutex::default(),
             has_lost_port: AtomicBool::new(false),
-            requires_tls,
+            guard,
             log: log.clone(),
         })
     }
@@ -130,11 +137,13 @@ impl Web {
         }
     }
 
-    pub(super) fn serve_node_port(self: &Arc<Web>, wire: Wire) {
+    pub(super) fn serve_node_port(self: &Arc<Web>, wire: Wire, has_key: bool) {
+        let is_locked = !has_key && self.guard.lock.as_ref().is_some_and(|it| it.is_enforced());
         let is_admin = wire.certificate().is_some_and(|it| it.is_admin());
         match Channel::from_wire(wire) {
             // No number of other connections may replace this one.
             Ok(channel) if is_admin => self.serve(channel, Access::Admin),
+            Ok(channel) if is_locked => self.serve_anybody(channel, Access::Status),
             Ok(channel) => self.serve_anybody(channel, Access::Admin),
             Err(_) => {}
         }
@@ -157,7 +166,7 @@ impl Web {
             }
         }
         connections.push(Arc::downgrade(channel.socket()));
-        let is_limited = self.requires_tls || channel.is_encrypted();
+        let is_limited = self.guard.requires_tls || channel.is_encrypted();
         self.serve(channel, if is_limited { Access::Probes } else { access });
     }
 
@@ -179,7 +188,7 @@ impl Web {
                 self.backups.respond(query, &mut stream)?;
                 return stream.finish();
             }
-            // The loop checks the certificate. Only a port for metrics has the access `Status`.
+            // The loop checks the certificate. Only a port for metrics, or a client without the key, has the access `Status`.
             "GET" if path == copy::TARGET && access != Access::Status => {
                 let own = Arc::downgrade(stream.socket());
                 let keep_open = || lock(&self.connections).retain(|other| !other.ptr_eq(&own));
@@ -210,9 +219,14 @@ impl Web {
     }
 
     fn forbid(&self, path: &str, channel: &Channel) -> Response {
-        let why = format!(
-            "{path} needs an administrator's certificate, on the node port. A command sends it only if its cluster file has `[tls]`"
-        );
+        let why = match self.guard.lock {
+            Some(_) => format!(
+                "{path} needs the cluster's key. Run the command as the node's user, with the cluster file of its data directory"
+            ),
+            None => format!(
+                "{path} needs an administrator's certificate, on the node port. A command sends it only if its cluster file has `[tls]`"
+            ),
+        };
         if let Ok(from) = channel.socket().peer_addr() {
             let whom = format!("a request from {}", from.ip().to_canonical());
             self.log.refusal(&whom, &why);
@@ -237,6 +251,9 @@ impl Web {
                 "application/json",
                 serde_json::to_string_pretty(&self.status())? + "\n",
             ),
+            key::TARGET if let Some(lock) = &self.guard.lock => {
+                ("200 OK", TEXT, lock.challenge.to_string())
+            }
             backup::IDENTITY_TARGET => (
                 "200 OK",
                 "application/json",

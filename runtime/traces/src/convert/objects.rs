@@ -1,5 +1,6 @@
 //! The types that are written as JSON objects: records, most maps, variants with values, nested options, and bytes in hexadecimal.
 
+use super::Origin;
 use super::arrays::Fixed;
 use super::{Mismatch, Outcome, Typed, check_carries, plain_integer, refuse};
 use crate::near::did_you_mean;
@@ -7,7 +8,10 @@ use crate::notation::body::push_bytes;
 use crate::notation::parse::Key;
 use crate::notation::unhex;
 use crate::notation::write::has_text_keys;
+use crate::spelling::dates::{self, is_date};
+use crate::spelling::numbers::write_decimal;
 use crate::unusable::brief;
+use pasc_vm::program::decimal::is_decimal;
 use pasc_vm::types::{Field, Type, TypeId};
 use serde::de::{IgnoredAny, MapAccess};
 use serde_json::{Map, Value as Json};
@@ -98,7 +102,43 @@ impl Typed<'_> {
         if !is_in_order {
             self.arrange(start, found.into_iter().flatten());
         }
-        Ok(Ok(()))
+        let is_new = matches!(self.context.origin, Origin::Request | Origin::Setting);
+        Ok(if is_new {
+            self.refuse_impossible(start)
+        } else {
+            Ok(())
+        })
+    }
+
+    /// Checks the record that begins at `start`, if it is a `Date` or a `Decimal`. Stored values skip this, so that they still load.
+    pub(super) fn refuse_impossible(&self, start: usize) -> Outcome {
+        let types = self.context.types;
+        let words = self.out[start..]
+            .as_chunks()
+            .0
+            .iter()
+            .map(|word| i64::from_le_bytes(*word));
+        match (
+            types.get(self.ty),
+            &SmallVec::<[i64; 3]>::from_iter(words.take(3))[..],
+        ) {
+            (Some(ty), &[year, month, day])
+                if is_date(types, ty) && dates::valid([year, month, day]).is_none() =>
+            {
+                refuse(format!(
+                    "there is no date with the year {year}, the month {month} and the day {day}"
+                ))
+            }
+            (Some(ty), &[whole, fraction])
+                if is_decimal(types, ty)
+                    && write_decimal(whole, fraction, 0, &mut String::new()).is_none() =>
+            {
+                refuse(
+                    "`whole` and `fraction` make no decimal: each has at most 18 digits, and they have the same sign",
+                )
+            }
+            _ => Ok(()),
+        }
     }
 
     fn map<'de, A: MapAccess<'de>>(

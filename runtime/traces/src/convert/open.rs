@@ -69,12 +69,16 @@ impl Typed<'_> {
         record: &Bound,
         verbatim: impl Fn(usize) -> Option<Verbatim<'t>>,
     ) -> Outcome {
+        let start = self.out.len();
         for (index, (column, fill)) in table.columns.iter().zip(&table.fills).enumerate() {
             let open = Open { rules, column };
             let value = record.member(index).and_then(&verbatim);
             if !value.is_some_and(|value| self.usual(open, &fill.target, value)) {
                 self.any_field(open, fill, record, index)?;
             }
+        }
+        if rules.is_of_request() {
+            return self.refuse_impossible(start);
         }
         Ok(())
     }

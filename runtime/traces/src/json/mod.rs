@@ -219,7 +219,12 @@ mod tests {
                 &value,
                 &mut text,
             );
-            assert_eq!(read(types, *ty, &parse(&text).unwrap(), "v"), Ok(value));
+            // A stored value loads even if it is impossible.
+            let stored = crate::convert::Context::new(types, &[], crate::convert::Origin::Trace);
+            assert_eq!(
+                read::value(&stored, *ty, &parse(&text).unwrap(), "v"),
+                Ok(value)
+            );
             text
         };
         let duration = table(|_, _, _| Type::Duration);

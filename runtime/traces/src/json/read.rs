@@ -137,7 +137,12 @@ pub(crate) fn encode<'de>(
     }
 }
 
-fn value(context: &Context, ty: TypeId, json: &Json, place: &str) -> Result<Value, String> {
+pub(super) fn value(
+    context: &Context,
+    ty: TypeId,
+    json: &Json,
+    place: &str,
+) -> Result<Value, String> {
     let bytes = encode(context, ty, json, place)?;
     if context.float_digits.get() > f64::DIGITS as usize {
         return Err(format!(

@@ -173,6 +173,10 @@ impl Rules {
         column
     }
 
+    pub(crate) fn is_of_request(&self) -> bool {
+        self.options.is_none()
+    }
+
     /// Adds advice about options to a problem, if there can be options.
     #[cold]
     pub(crate) fn advised(&self, problem: String, advice: Option<Phrase>) -> Phrase {

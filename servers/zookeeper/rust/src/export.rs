@@ -7,6 +7,7 @@ use crate::directories::{remove_unfinished, rename};
 use crate::files::tree::Tree;
 use crate::files::{self, VERSION};
 use crate::source::{Source, Summary, Wish};
+use pasc_backup::owner::Owner;
 use pasc_console::exit::Failed;
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -60,7 +61,8 @@ impl Draft {
         let failed = |error| Failed::write(version.display(), &error);
         let directory = unfinished(version);
         remove_unfinished(&directory).map_err(failed)?;
-        fs::create_dir_all(&directory).map_err(failed)?;
+        fs::create_dir_all(version.with_file_name(".")).map_err(failed)?;
+        pasc_node::create_directory(&directory).map_err(failed)?;
         let first = source.settle(Wish::Pause)?;
         files::write(&source.read(&first)?, &directory).map_err(failed)?;
         let summary = source.settle(Wish::Pause)?;
@@ -71,6 +73,7 @@ impl Draft {
                  this machine's memory or disk may be faulty",
             ));
         }
+        give_to_owner(&directory).map_err(failed)?;
         let text = format!("exported to {}: {tree}\n", version.display());
         Ok(Draft {
             version: version.to_owned(),
@@ -89,6 +92,17 @@ impl Draft {
     }
 }
 
+/// Only the owner can read an export, so that must be the user whose ZooKeeper has the directory above it.
+fn give_to_owner(directory: &Path) -> std::io::Result<()> {
+    let Some(owner) = Owner::of(&[&directory.with_file_name(".")]) else {
+        return Ok(());
+    };
+    for file in fs::read_dir(directory)? {
+        owner.take(&file?.path())?;
+    }
+    owner.take(directory)
+}
+
 fn unfinished(version: &Path) -> PathBuf {
     version.with_added_extension("exporting")
 }
@@ -97,7 +111,7 @@ fn warnings(tree: &Tree, summary: &Summary) -> Vec<String> {
     let mut warnings = Vec::new();
     if summary.random_passwords > 0 {
         warnings.push(format!(
-            "ZooKeeper will end {} sessions, because they were opened without `--config`",
+            "ZooKeeper will end {} sessions, because their passwords are random; only the parameter `portable_sessions` avoids that",
             summary.random_passwords
         ));
     }

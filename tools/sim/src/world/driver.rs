@@ -282,6 +282,7 @@ impl Driver for Wires<'_, '_> {
             }
             Occurrence::CopyFailed => world.count("failed_copies"),
             Occurrence::Copied(source) => world.note_copy(member, Some(source)),
+            Occurrence::Failed(_) => {}
             Occurrence::Switched => world.note_copy(member, None),
         }
     }

@@ -28,6 +28,8 @@ pub use pasc_host::embedded::{MAIL_ADDRESS as ADDRESS, PROGRAM_ADDRESS};
 
 /// The queue of the messages that wait for room in the program's state.
 pub(crate) const ROOM: &str = "#room";
+/// The queue of the messages whose handlers have failed.
+pub(crate) const FAILED: &str = "#failed";
 
 pub(crate) const BUILT: &[u8] = include_bytes!("mail.pascb");
 const DAMAGED: Damaged = Damaged("a stored message");

@@ -43,6 +43,8 @@ messages! {
         read PascAdvance { time: duration }
         /// Shift the time and all deadlines.
         read PascShift { by: duration }
+        /// Mix this number into the state of `random`.
+        read PascReseed { seed: int }
         /// Reclaim free memory, and answer with `PascMeasured`.
         read PascMeasure<'b> { gateway: address, wants_digest: bool }
         /// A mailbox has room again, so retry the timers that wait for it.

@@ -125,6 +125,14 @@ impl<'t> Turn<'t> {
         Ok(true)
     }
 
+    /// Acts on `PascReseed`.
+    fn reseed(&mut self, request: &protocol::PascReseed) -> Result<(), Error> {
+        self.pass
+            .change(&request.seed, |it, [seed, _]| Ok(it.reseed(*seed)?))?;
+        self.note_step(None, &u128::from(request.seed).to_le_bytes());
+        Ok(())
+    }
+
     fn act_on(&mut self, output: &Frame) -> Result<(), Error> {
         let settings = self.settings();
         let is = |name| output.fingerprint == settings.fingerprints[name];
@@ -138,6 +146,8 @@ impl<'t> Turn<'t> {
             self.advance(output)
         } else if is(ModuleMessage::PascShift) {
             self.shift(&decode(output)?)
+        } else if is(ModuleMessage::PascReseed) {
+            self.reseed(&decode(output)?)
         } else if is(ModuleMessage::PascWake) {
             self.wake()
         } else if is(ModuleMessage::PascDrain) && self.is_spent(Work::OwnMessages) {

@@ -96,17 +96,26 @@ pub fn copy(sources: &mut [Server], target: &mut Server, replace: bool) -> Resul
 /// Refuses a copy that would be incomplete, or would mix with other data.
 fn check(sources: &mut [Server], target: &mut Server, replace: bool) -> Result<(), Failed> {
     let refuse = |server: &Server, why: &str| Err(Failed::usage(format!("{} {why}", server.name)));
-    let given = BTreeSet::from_iter(sources.iter().map(|it| &it.name)).len();
+    let given = BTreeSet::from_iter(sources.iter().filter_map(Server::holder)).len();
+    if let Some(other) = sources
+        .iter()
+        .find(|it| it.field("placement") != sources[0].field("placement"))
+    {
+        return refuse(
+            other,
+            "divides the keys unlike the first source; give nodes of one cluster, once `pasc status --ready` succeeds",
+        );
+    }
     for source in sources {
         // A missing permission should show before the target is emptied.
         source.date_ms()?;
-        source.ask::<Value>(cmd("SCAN").arg(0))?;
+        source.ask::<Value>(source.on_all_keys("SCAN").arg(0))?;
         let needed = holders(source)?;
         if given < needed {
             return refuse(
                 source,
                 &format!(
-                    "has only some of the keys; give `--source` for each of the {needed} nodes that share them"
+                    "has only some of the keys; give `--source` for {needed} different nodes that own keys"
                 ),
             );
         }
@@ -114,7 +123,7 @@ fn check(sources: &mut [Server], target: &mut Server, replace: bool) -> Result<(
             if !target.select(database)? {
                 return refuse(
                     target,
-                    &format!("has no database {database}; start it with a higher `databases`"),
+                    &format!("has no database {database}; create it with a higher `databases`"),
                 );
             }
         }
@@ -125,8 +134,11 @@ fn check(sources: &mut [Server], target: &mut Server, replace: bool) -> Result<(
             target,
             "is a Redis Cluster; copy to a single server, and then use `redis-cli --cluster import`",
         )
-    } else if keys > 0 && holders(target)? > 1 {
-        refuse(target, "is not empty; send FLUSHALL to each of its nodes")
+    } else if holders(target)? > 1 && (keys > 0 || replace) {
+        refuse(
+            target,
+            "has only some of the keys, so it cannot be emptied from here; send `LOCAL FLUSHALL` to each of its nodes, and leave out `--replace`",
+        )
     } else if keys > 0 && !replace {
         refuse(
             target,

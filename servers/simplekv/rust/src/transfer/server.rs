@@ -82,6 +82,26 @@ impl Server {
         self.field("server_name") == "simplekv"
     }
 
+    /// What tells it from the other nodes that keep keys, under whichever address. `None` if it keeps none.
+    pub(crate) fn holder(&self) -> Option<String> {
+        let name = if self.is_simplekv() {
+            "owner"
+        } else {
+            "run_id"
+        };
+        self.info.get(name).cloned().or_else(|| {
+            (self.field("nodes_to_scan").parse().unwrap_or(1) == 1).then(|| self.name.clone())
+        })
+    }
+
+    /// A command such as SCAN, for the keys that this node has.
+    pub(crate) fn on_all_keys(&self, name: &str) -> Cmd {
+        let has_share = self.field("nodes_to_scan").parse().unwrap_or(1) > 1;
+        let mut command = Cmd::new();
+        command.arg(has_share.then_some("LOCAL")).arg(name);
+        command
+    }
+
     /// A figure such as `keys` for each database that has keys.
     pub(crate) fn databases(&self, figure: &str) -> BTreeMap<u32, usize> {
         let parse = |(name, figures): (&String, &String)| {
@@ -146,7 +166,12 @@ impl Server {
         let mut cursor = 0u64;
         loop {
             let keys;
-            (cursor, keys) = self.ask(cmd("SCAN").arg(cursor).arg("COUNT").arg(KEYS_PER_SCAN))?;
+            (cursor, keys) = self.ask(
+                self.on_all_keys("SCAN")
+                    .arg(cursor)
+                    .arg("COUNT")
+                    .arg(KEYS_PER_SCAN),
+            )?;
             visit(self, keys)?;
             if cursor == 0 {
                 return Ok(());

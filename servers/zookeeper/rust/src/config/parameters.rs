@@ -23,7 +23,6 @@ const FLAGS: [(&str, &str); 2] = [
 pub(super) fn take_parameters(properties: &mut Properties) -> Result<Table, Failed> {
     let mut params = toml::toml! {
         max_client_connections = 60
-        portable_sessions = true
     };
     let mut set = |name: &str, value: Option<Value>| {
         params.extend(value.map(|value| (name.to_owned(), value)));

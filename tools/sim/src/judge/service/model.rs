@@ -193,6 +193,12 @@ impl Model {
                 .map(drop)
                 .map_err(impossible);
         }
+        if let (Ok(seed), Some(machine)) = (step.input[..].try_into(), &mut self.machine) {
+            return machine
+                .reseed(u128::from_le_bytes(seed) as u64)
+                .map(drop)
+                .map_err(impossible);
+        }
         if let Ok((firing, _)) = Order::parse(&step.input)
             && let Some((due, order)) = self.timers.remove(&firing.now.generation)
             && due > at + EARLY
