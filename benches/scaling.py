@@ -17,7 +17,7 @@ MODES = ["hardened", "plain"]
 CLIENTS_PER_NODE = 24
 KEYS_PER_CLIENT = 10
 # Real nodes share the processor, so their routine comparison of keys would weigh too much at its usual pace.
-SETTINGS = ["durability=none", "params.cycle=1000000"]
+SETTINGS = ["params.majority=false", "durability=none", "params.cycle=1000000"]
 # Simulated nodes first have to find each other.
 DELAY_MS = 500
 WINDOW_MS = 50

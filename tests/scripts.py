@@ -22,7 +22,12 @@ SHORT = {
     # The long patience tells a stuck ensemble from a slow machine.
     "faults": [f"{ZOOKEEPER}/bad_day.py --minutes 1 --patience 120"],
     # On a fresh machine, these first wait for the last release to be built.
-    "upgrades": [f"{ZOOKEEPER}/upgrade.py --seconds 3", f"{SIMPLEKV}/upgrade.py --seconds 2", "tests/services/upgrade.py"],
+    "upgrades": [
+        f"{ZOOKEEPER}/upgrade.py --seconds 3",
+        f"{SIMPLEKV}/upgrade.py --seconds 2",
+        f"{SIMPLEKV}/upgrade.py --seconds 2 --password secret",
+        "tests/services/upgrade.py",
+    ],
     "old-data": [
         "tests/services/slips.py upgrade",
         "tests/services/slips.py released_addresses",

@@ -29,10 +29,10 @@ def occupied_cluster():
         wait_until_caught_up(nodes)
         source.client().mset(KEYS)
         nodes[0].client().mset({"stray": 1})
-        holder = next(node for node in nodes if node.client().dbsize())
-        command = named(copy("import", source, holder, succeeds=False), r"send (\w+) to each of its nodes")
+        holder = next(node for node in nodes if node.client().execute_command("LOCAL", "DBSIZE"))
+        command = named(copy("import", source, holder, succeeds=False), r"send `(.+?)` to each of its nodes")
         for node in nodes:
-            node.client().execute_command(command)
+            node.client().execute_command(*command.split())
         copy("import", source, holder)
         check(source, *nodes)
 

@@ -106,18 +106,31 @@ def more_nodes():
         check([server.start()], "early")
 
 
-def forgotten_options():
-    server = local(1, NOTES + "param most: list<int> = []")
-    server.flags += ["--param=most=[1, 2]", "--limit=outputs=500"]
+def damaged_options():
+    server = local(1)
     with serving([server]):
+        server.send("Add", note="early")
+        server.stop()
+        options = server.data / "options.toml"
+        options.write_text("format = ")
+        says(refusal(server), "move it away, and give all options again")
+        options.rename(options.with_suffix(".old"))
+        check([server.start()], "early")
+
+
+def forced_once():
+    server = local(1)
+    server.flags.append("--force-rollback")
+    with serving([server]):
+        server.send("Add", note="early")
         server.stop()
         server.start().wait().stop()
-        assert "the last start had" not in server.log()
-        server.flags = server.flags[1:-2]
-        logged(server.start().wait(), "the service answers calls")
-        for option in ("--token-file", "--param most", "--limit outputs"):
-            logged(server, f"the last start had `{option}`, and this one runs without it")
-        assert server.log().count("the last start had") == 3
+        server.program = NOTES + "message Other {}
+on Other {}
+"
+        says(refusal(server), "the option applies once. Start without it")
+        server.flags.pop()
+        check([server.start()], "early")
 
 
 def ports_of_another_service():

@@ -74,7 +74,6 @@ def bootstrap():
         start([first, second])
         first.send("Add", note="early")
         check([last.start()], "early")
-        logged(first, f"remove `{flag}`")
         check(members, "early")
         stop(members)
         for member in (first, second):

@@ -13,9 +13,14 @@ from .server import PATIENCE_SECONDS, Server
 class Store(Server):
     """What both kinds of server have in common."""
 
+    password: str | None = None
+
     def call(self, command: bytes) -> bytes:
         """The beginning of the reply to a command; empty if the server is down."""
         with contextlib.suppress(OSError), self.connect() as connection:
+            if self.password:
+                connection.sendall(f"AUTH {self.password}\r\n".encode())
+                connection.recv(1000)
             connection.sendall(command + b"\r\n")
             return connection.recv(1000)
         return b""
@@ -30,7 +35,9 @@ class Store(Server):
         import redis.retry
 
         never = redis.retry.Retry(redis.backoff.NoBackoff(), 0)
-        client = redis.Redis(self.host, self.port, socket_timeout=timeout_seconds, retry=never, decode_responses=True, protocol=2)
+        client = redis.Redis(
+            self.host, self.port, password=self.password, socket_timeout=timeout_seconds, retry=never, decode_responses=True, protocol=2
+        )
         client.response_callbacks.clear()
         return client
 

@@ -199,6 +199,29 @@ def one_share():
         assert all(first.ask(f"EXISTS {key}") == ":1\r\n" for key in keys)
 
 
+def missing_shares():
+    """Only two of five nodes are restored, so some keys are on none."""
+    with cluster(SimpleKv, 5) as members:
+        backup = members[0].back_up()
+
+        def restore_first(count, *flags):
+            stop(members)
+            for member in members:
+                member.wipe()
+            for member in members[:count]:
+                member.restore(backup, *flags)
+
+        restore_first(2)
+        for member in members:
+            member.start()
+        members[0].await_status("Stop all nodes, and restore each")
+        restore_first(5)
+        start(members)
+        check(members, "early")
+        restore_first(2, "--force")
+        start(members)
+
+
 def rename_back(members):
     for member in members:
         member.files.rename(f"{member.files}.undone")
@@ -485,7 +508,7 @@ def restore_as_root():
 
 
 def main():
-    restores = (serving_cluster, empty_source, one_share, undone_restore, short_list, other_options, restore_as_root)
+    restores = (serving_cluster, empty_source, one_share, missing_shares, undone_restore, short_list, other_options, restore_as_root)
     starts = (other_directories, late_survivor, other_list, outdated_address)
     scenarios = chosen_scenarios(__doc__, *restores, *starts, nightly_backup, older_snapshots, stale_survivor)
     isolate()

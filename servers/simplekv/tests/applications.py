@@ -70,7 +70,7 @@ def use_celery(victim):
 
 if __name__ == "__main__":
     isolate()
-    with serving(cluster(["params.reads=2", "params.writes=2"], ports=PORTS)) as nodes:
+    with serving(cluster(ports=PORTS)) as nodes:
         wait_until_caught_up(nodes)
         use_django()
         done = use_celery(nodes[0])

@@ -114,7 +114,7 @@ def test_memory_usage_is_near_what_a_key_adds(command):
 
 
 def test_increments_of_a_bitfield_on_three_nodes_add_up():
-    with serving(simplekv.cluster(["params.reads=2", "params.writes=2"])) as nodes:
+    with serving(simplekv.cluster()) as nodes:
         wait_until_caught_up(nodes)
         clients = [node.client() for node in nodes]
         totals = [client.execute_command("BITFIELD", "k", "INCRBY", "u16", "#2", 1) for client in clients * 10]

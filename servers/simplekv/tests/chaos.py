@@ -32,12 +32,12 @@ def settle(model: Model, nodes: list[SimpleKv]) -> list[str]:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=float, default=60, help="how long faults happen [default: 60]")
-    parser.add_argument("--majority", action="store_true", help="set `majority`, keep all disks, and also check atomicity")
+    parser.add_argument("--majority", action="store_true", help="use majorities, keep all disks, and also check atomicity")
     parser.add_argument("--seed", type=int, default=1, help="chooses the faults [default: 1]")
     options = parser.parse_args()
     isolate()
     # A write has to be on two nodes to survive the loss of a disk. Tombstones go early, so that backups outlive them.
-    nodes = cluster(["params.majority=true" if options.majority else "params.writes=2"])
+    nodes = cluster([] if options.majority else ["params.majority=false", "params.writes=2"])
     separate(nodes)
     with serving(nodes):
         faults = Faults(nodes, options.majority, options.seed)

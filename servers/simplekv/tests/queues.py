@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
 """Runs job queues, a rate limiter and locks on three nodes. Each queue gets 1,000 jobs, and loses the node that it uses halfway through.
-The runs `backlog`, `dramatiq` and `huey` have tens of thousands of jobs instead, and like `socket.io` use the default settings.
+The runs `backlog`, `dramatiq` and `huey` have tens of thousands of jobs instead, and like `socket.io` connect without a balancer.
 
     .ci/servers queues      installs the libraries, and runs everything
     queues.py bullmq rq     runs only these
@@ -31,23 +31,22 @@ COMMANDS = {
     "locks-5": [TOOLS / "redis-py-5/bin/python", PROGRAMS / "locks.py"],
     "locks-8": [TOOLS / "redis-py-8/bin/python", PROGRAMS / "locks.py"],
 }
-WITH_DEFAULTS = {
+WITHOUT_BALANCER = {
     "backlog": ["node", PROGRAMS / "bullmq_backlog.js"],
     "dramatiq": [TOOLS / "redis-py-5/bin/python", PROGRAMS / "dramatiq_jobs.py"],
     "huey": [TOOLS / "redis-py-5/bin/python", PROGRAMS / "huey_jobs.py"],
     "socket.io": ["node", PROGRAMS / "socket_io.js"],
 }
-COMMANDS |= WITH_DEFAULTS
+COMMANDS |= WITHOUT_BALANCER
 
 
 def run(name, uses_redis):
-    quorums = [] if name in WITH_DEFAULTS else ["params.reads=2", "params.writes=2"]
-    deadline = DEADLINE_SECONDS * (3 if name in WITH_DEFAULTS else 1)
-    stores = [Redis("--appendonly", "yes", "--appendfsync", "no")] if uses_redis else cluster(quorums)
+    deadline = DEADLINE_SECONDS * (3 if name in WITHOUT_BALANCER else 1)
+    stores = [Redis("--appendonly", "yes", "--appendfsync", "no")] if uses_redis else cluster()
     folder, first = new_directory(name), free_ports()
     for n in range(3):
         balancer.start(first + n, stores[n:] + stores[:n])
-    ports = [stores[n % len(stores)].port if name in WITH_DEFAULTS else first + n for n in range(3)]
+    ports = [stores[n % len(stores)].port if name in WITHOUT_BALANCER else first + n for n in range(3)]
     command = [*COMMANDS[name], *map(str, ports)]
     environment = os.environ | {"NODE_PATH": str(TOOLS / "node_modules"), "PYTHONPATH": str(ROOT / "tests")}
     with serving(stores), process_group(command, cwd=folder, env=environment) as process:

@@ -54,7 +54,7 @@ def measure(nodes, name, pipeline, options):
 def speed(options):
     results = collections.defaultdict(list)
     singles = [SimpleKv(["durability=none"]), SimpleKv(["durability=none", "mode=plain"]), Redis()]
-    with serving(singles), serving(cluster(["durability=none"])) as nodes:
+    with serving(singles), serving(cluster(["durability=none", "params.majority=false"])) as nodes:
         systems = dict(zip(SYSTEMS, [*([server] for server in singles), nodes], strict=True))
         wait_until_caught_up(nodes)
         # Otherwise, GET would find no keys in the first round.
