@@ -125,9 +125,7 @@ def forced_once():
         server.send("Add", note="early")
         server.stop()
         server.start().wait().stop()
-        server.program = NOTES + "message Other {}
-on Other {}
-"
+        server.program = NOTES + "message Other {}\non Other {}\n"
         says(refusal(server), "the option applies once. Start without it")
         server.flags.pop()
         check([server.start()], "early")
