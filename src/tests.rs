@@ -48,7 +48,7 @@ const EXCUSED: [(&str, &str); 11] = [
         "they ask for the loss that the simulator looks for; tests/servers/slips.py tries them",
     ),
     (
-        "up --new-state, serve --new-state, serve --forget",
+        "up --new-state, up --forget, serve --new-state, serve --forget",
         "they decide whether and with which options a node starts; tests/servers/defaults.rs tries them",
     ),
     (

@@ -99,8 +99,8 @@ pub(super) fn allow(plan: &Plan, nodes: &[usize], new_state: bool) -> Result<(),
     }
     match *nodes {
         [node] if can_copy(plan, node) => {
-            if joins(plan, node, &directories, new_state) {
-                return Ok(());
+            if let Some(member) = find_cluster(plan, node, &directories, new_state) {
+                return super::credential::check_matches(plan, member);
             }
         }
         _ => directories.require_consent(new_state)?,
@@ -123,12 +123,18 @@ fn can_copy(plan: &Plan, node: usize) -> bool {
     .heals
 }
 
-/// Waits until a member of an existing cluster answers, or the operator consents to a new one. Returns false in that case.
-fn joins(plan: &Plan, node: usize, directories: &Directories, new_state: bool) -> bool {
+/// Waits until a member of an existing cluster answers, or the operator consents to a new one. Returns that member.
+fn find_cluster(
+    plan: &Plan,
+    node: usize,
+    directories: &Directories,
+    new_state: bool,
+) -> Option<usize> {
     let mut has_asked = false;
     while !directories.has_consent(new_state) {
-        if (0..plan.members.nodes.len()).any(|other| other != node && has_cluster(plan, other)) {
-            return true;
+        let mut members = 0..plan.members.nodes.len();
+        if let Some(member) = members.find(|other| *other != node && has_cluster(plan, *other)) {
+            return Some(member);
         }
         if !std::mem::replace(&mut has_asked, true) {
             if directories.ask() {
@@ -141,7 +147,7 @@ fn joins(plan: &Plan, node: usize, directories: &Directories, new_state: bool) -
         }
         std::thread::sleep(PAUSE);
     }
-    false
+    None
 }
 
 fn has_cluster(plan: &Plan, node: usize) -> bool {

@@ -4,6 +4,7 @@ pub(crate) mod backup;
 pub(crate) mod bench;
 pub(crate) mod cert;
 pub(crate) mod compare;
+mod credential;
 mod derived;
 mod founding;
 mod logging;
@@ -53,6 +54,9 @@ pub(crate) struct NodeArgs {
     /// Start with empty state; needed at the first start, and refused later
     #[arg(long)]
     pub(crate) new_state: bool,
+    /// Serve everybody, although the last start required a password, tokens or client certificates
+    #[arg(long, value_name = "credential", value_parser = [credential::NAME], hide_possible_values = true)]
+    pub(crate) forget: Option<String>,
     /// Allow unencrypted and unauthenticated connections from other machines
     #[arg(long)]
     pub(crate) insecure: bool,
@@ -92,6 +96,9 @@ fn node_after(
         pasc_backup::check_no_restore_is_pending(&plan, index)?;
         plan.read_secrets(index)?;
         plan.derived = Derived::of(args).to_bytes()?;
+        if !args.until_stdin_closes {
+            check_start(&plan, &[index], args.forget.is_some())?;
+        }
         prepare(&plan, index)?;
         if !args.until_stdin_closes {
             founding::allow(&plan, &[index], args.new_state)?;
@@ -99,6 +106,15 @@ fn node_after(
         Ok(plan)
     })?;
     run_prepared(plan, args, cores)
+}
+
+/// Finds the mistakes in the options that would end a start, before anything remembers them.
+fn check_start(plan: &Plan, nodes: &[usize], forgets_credential: bool) -> Result<(), Failed> {
+    nodes.iter().try_for_each(|node| plan.check_files(*node))?;
+    if forgets_credential {
+        return Ok(());
+    }
+    credential::check_is_kept(plan, nodes)
 }
 
 fn run_prepared(plan: Plan, args: &NodeArgs, cores: Option<[usize; 2]>) -> Result<Code, Failed> {
@@ -136,8 +152,7 @@ fn run(plan: Plan, node: usize, args: &NodeArgs) -> Result<Code, Failed> {
     }
     let http = plan.http_port(node)?;
     let has_credentials = plan.has_credentials();
-
-    let key = plan.provide_key()?;
+    let key = plan.provide_key(node)?;
     let mut setup = plan.setup(node, residents, args.metrics.as_deref())?;
     if !args.insecure {
         check_is_protected(&setup, has_credentials)?;

@@ -20,6 +20,9 @@ pub(crate) struct UpArgs {
     /// Start with empty state; needed at the first start, and refused later
     #[arg(long)]
     pub(crate) new_state: bool,
+    /// Serve everybody, although the last start required a password, tokens or client certificates
+    #[arg(long, value_name = "credential", value_parser = [super::credential::NAME], hide_possible_values = true)]
+    pub(crate) forget: Option<String>,
     /// Allow unencrypted and unauthenticated connections from other machines
     #[arg(long)]
     pub(crate) insecure: bool,
@@ -56,6 +59,7 @@ pub(super) fn up_after(
         })?;
     }
     (0..names.len()).try_for_each(|node| pasc_backup::check_no_restore_is_pending(&plan, node))?;
+    super::check_start(&plan, &nodes, args.forget.is_some())?;
     prepare()?;
     super::founding::allow(&plan, &nodes, args.new_state || args.fresh)?;
     local::run_all(&args.cluster, names, &settings, args.insecure)

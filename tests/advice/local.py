@@ -6,7 +6,7 @@ import subprocess
 
 from harness import serving, wait_for
 from harness.served import service
-from steps import CLUSTER, NOTES, back_up, check, logged, named, pasc, refusal, restore, says
+from steps import CLUSTER, NOTES, back_up, check, named, pasc, refusal, restore, says
 
 
 def local(nodes, program=NOTES):

@@ -108,6 +108,77 @@ fn an_empty_member_joins_a_cluster_but_founds_none() {
 }
 
 #[test]
+fn an_empty_member_does_not_serve_without_the_password_of_the_others() {
+    let (folder, port) = (folder("joining_open"), free_ports(7));
+    file(&folder, "password", "hunter2\n");
+    let start = |id: u16, more: &str| {
+        let members = format!("127.0.0.1:{},127.0.0.1:{}", port + 4, port + 5);
+        let args = format!("simplekv --id {id} --members {members} --data {id}{more}");
+        serve_for_real(&folder, port + id - 1, &args)
+    };
+    let [_first, second] = [1, 2].map(|id| start(id, " --new-state --password-file password"));
+    until("a ready store", || {
+        page(port + 4, "/ready").contains(" 200 ")
+    });
+    drop(second);
+    fs::remove_dir_all(folder.join("2")).unwrap();
+    assert_has(&refusal(start(2, "")).1, "would serve everybody");
+}
+
+#[test]
+fn a_lost_key_is_not_replaced_unasked() {
+    let (folder, port) = (folder("lost_key"), free_ports(7));
+    let (data, args) = (folder.join("zookeeper-data"), "zookeeper --nodes 2");
+    let markers = ["n1.locked", "n2.locked"].map(|name| data.join(name));
+    let run = || {
+        let server = serve(&folder, port, args);
+        until("the key is enforced", || {
+            markers.iter().all(|it| it.exists())
+        });
+        assert_eq!(server.stop(), Some(0));
+    };
+    run();
+    fs::remove_file(data.join("cluster.key")).unwrap();
+    let mut server = serve(&folder, port, args);
+    server.wait_for("the cluster's key is gone");
+    server.child.wait().unwrap();
+    for marker in &markers {
+        fs::remove_file(marker).unwrap();
+    }
+    run();
+}
+
+#[test]
+fn data_that_has_needed_a_password_is_not_opened_by_a_restore_or_a_move() {
+    let (folder, port) = (folder("moved"), free_ports(7));
+    file(&folder, "password", "hunter2\n");
+    let server = serve(&folder, port, "simplekv --password-file password");
+    let mut client = connect(&server.wait_for("` listens on "));
+    assert_answer(
+        &mut client,
+        &[b"AUTH hunter2\r\nSET k v\r\n"],
+        b"+OK\r\n+OK\r\n",
+    );
+    assert_eq!(server.stop(), Some(0));
+
+    let restore = "simplekv --data new --restore simplekv-data/simplekv";
+    assert_has(&refusal(serve(&folder, port, restore)).1, "a password");
+    fs::create_dir(folder.join("moved")).unwrap();
+    fs::rename(
+        folder.join("simplekv-data/simplekv"),
+        folder.join("moved/simplekv"),
+    )
+    .unwrap();
+    assert_has(
+        &refusal(serve(&folder, port, "simplekv --data moved")).1,
+        "--forget credential",
+    );
+    let server = serve(&folder, port, "simplekv --data moved --forget credential");
+    let mut client = connect(&server.wait_for("` listens on "));
+    assert_answer(&mut client, &[b"GET k\r\n"], b"$1\r\nv");
+}
+
+#[test]
 fn a_failed_start_handler_founds_nothing() {
     let (folder, port) = (folder("failed_start"), free_ports(7));
     file(
@@ -141,6 +212,14 @@ fn a_password_stays_until_it_is_forgotten() {
 fn a_parameter_stays_until_it_is_forgotten() {
     let (folder, port) = (folder("parameter"), free_ports(7));
     drop(serve_shop(&folder, port, "--param fee=7"));
+    for wrong in [
+        "--token-file missing",
+        "--tls missing",
+        "--param fee=x",
+        "--forget params",
+    ] {
+        refusal(serve(&folder, port, &format!("shop.pasc {wrong}")));
+    }
     let server = serve_shop(&folder, port, "");
     assert_has(&server.wait_for("keeping these options"), "param.fee");
     assert_eq!(told(port, "Book", BOOK), 7);

@@ -214,7 +214,7 @@ def missing_shares():
         restore_first(2)
         for member in members:
             member.start()
-        members[0].await_status("Stop all nodes, and restore each")
+        wait_for("the advice", lambda: "Stop all nodes, and restore each" in members[0].ask("GET key"))
         restore_first(5)
         start(members)
         check(members, "early")
@@ -415,7 +415,9 @@ def other_options():
             first.flags = [usual[0], usual[1].replace(f":{members[2].node_port}", ":1")]
             for source in (backup, members[1].files):
                 first.wipe()
-                output = first.restore(source)
+                if kind is Service:
+                    assert "a value for the parameter `most`" in first.restore(source, code=2)
+                output = first.restore(source, *["--force"] * (kind is Service))
                 assert f"warning: the parameter {difference} in the source, and now is" in output, output
                 assert f"n3 had the address 127.0.0.1:{members[2].node_port} in the source, and now has 127.0.0.1:1" in output, output
                 assert kind is not Service or "`motto`" in output and "secret" not in output and "limit `outputs`" in output, output

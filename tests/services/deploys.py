@@ -52,9 +52,15 @@ def rollbacks(_options):
         members[0].await_status("--force-rollback")
         for member in members:
             member.flags.append("--force-rollback")
-        for program in (EUROS, CENTS):
-            deploy(members, program)
-            assert totals(members) == {700}
+        deploy(members, EUROS)
+        assert totals(members) == {700}
+        for member in members:
+            member.flags.pop()
+        roll(members, EUROS)
+        for member in members:
+            member.flags.append("--force-rollback")
+        deploy(members, CENTS)
+        assert totals(members) == {700}
 
 
 def routes(_options):

@@ -4,6 +4,7 @@
 import base64
 import hashlib
 import json
+import re
 import socket
 import subprocess
 import time
@@ -158,7 +159,8 @@ def mailboxes():
 
 
 def starvation():
-    with serving(service(SHOP, 3, "--limit=instructions=2000000", "--limit=state_words=400000")) as members:
+    routes = "--expose=" + ",".join(re.findall(r"(?m)^\s*on ([A-Z]\w*)", SHOP))
+    with serving(service(SHOP, 3, "--limit=instructions=2000000", "--limit=state_words=400000", routes)) as members:
         member = members[0]
         # One after the other, these would take far longer than the test waits.
         member.send("Storm", count=10_000)

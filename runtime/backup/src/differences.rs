@@ -3,7 +3,9 @@
 use crate::guard::{may_split, names};
 use crate::stored::{Stored, votes};
 use pasc_cluster::Plan;
+use pasc_console::exit::Failed;
 use pasc_core::options::{SavedOptions, shown};
+use pasc_core::recovery::Completed;
 use pasc_core::service::addresses::service_of;
 use pasc_core::service::{Version, is_replicated};
 use pasc_traces::json;
@@ -135,6 +137,37 @@ pub(crate) fn find(
         }
     }
     differences
+}
+
+/// Refuses a restore that lacks the source's credential, or a parameter that its service had and still declares.
+pub(crate) fn check_nothing_is_dropped(
+    plan: &Plan,
+    source: &Stored,
+    completed: &Completed,
+) -> Result<(), Failed> {
+    let refuse = |what: &str| {
+        Err(Failed::usage(format!(
+            "the source has run with {what}, which this restore lacks. Give the same options, or add `--force` to do without"
+        )))
+    };
+    if source.options.needs_credential() && !plan.needs_credential() {
+        return refuse("a password, tokens or client certificates");
+    }
+    let declared = || {
+        plan.programs
+            .iter()
+            .filter(|it| is_replicated(it))
+            .flat_map(|it| &it.params)
+    };
+    let services = completed.versions.iter();
+    for difference in services.flat_map(|(name, version)| of_service(plan, name, version)) {
+        if let Difference::Setting { name, to: None, .. } = difference
+            && declared().any(|it| it.name == name)
+        {
+            return refuse(&format!("a value for the parameter `{name}`"));
+        }
+    }
+    Ok(())
 }
 
 /// A service's state has the settings that were in effect, whatever its member was last started with.

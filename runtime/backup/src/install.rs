@@ -220,6 +220,9 @@ impl<'e, 'p> Installer<'e, 'p> {
                 prepare_twice(|| self.prepare(source, node, &setting()))?;
             self.programs.check(plan)?;
             if !self.has_changed {
+                if !self.choices.forces {
+                    differences::check_nothing_is_dropped(plan, &stored, &completed)?;
+                }
                 self.finish_guard(&mut guard, &stored, node, &id)?;
                 findings.survivors = guard.survivors();
                 before_change()?;

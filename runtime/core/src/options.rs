@@ -1,14 +1,18 @@
 //! The addresses and parameters that a node last ran with. They are saved in its directory, and so travel with its backups.
 //!
-//! Nothing runs by them. A restore only compares them with the options that it is given, so a missing or damaged note does no harm.
+//! Nothing runs by them. A start or a restore only compares them with the options that it is given, so a missing or damaged note does no harm.
 
 use crate::storage::notes::{self, OPTIONS};
 use crate::storage::view::View;
 use pasc_host::cluster_file::Config;
+use pasc_host::config::ClientCertificates;
 use pasc_host::disk::Disk;
 use pasc_host::members::Members;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
+
+/// Stands among the kinds of process if clients need a password, a token or a certificate.
+const CREDENTIAL: &str = "#credential";
 
 /// The names of the fields are part of the format.
 #[derive(Clone, Default, PartialEq, Eq, Hash, Debug, Serialize, Deserialize)]
@@ -46,7 +50,30 @@ impl SavedOptions {
             });
             options.params.insert(kind.name.clone(), params.collect());
         }
+        let mut ports = config.port.iter().map(|port| port.client_certificates);
+        let is_required = |choice| choice == ClientCertificates::Required;
+        if ports.any(is_required)
+            || config
+                .http
+                .as_ref()
+                .is_some_and(|it| it.tokens.is_some() || is_required(it.client_certificates))
+            || config
+                .process
+                .iter()
+                .any(|kind| kind.secrets.contains_key("password"))
+        {
+            options
+                .params
+                .insert(CREDENTIAL.to_owned(), BTreeMap::new());
+        }
         options
+    }
+
+    /// Whether clients need a password, a token or a certificate.
+    pub fn needs_credential(&self) -> bool {
+        let empty = shown("\"\"".to_owned(), false);
+        let mut passwords = self.params.values().filter_map(|it| it.get("password"));
+        self.params.contains_key(CREDENTIAL) || passwords.any(|it| *it != empty)
     }
 
     /// `None` if the files have no usable note, as those of 0.1.2 and earlier do not.

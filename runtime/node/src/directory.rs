@@ -32,6 +32,12 @@ pub fn has_state(directory: &Path) -> io::Result<bool> {
     directory::has_state(&files(directory))
 }
 
+/// Whether clients needed a password, a token or a certificate when the node last ran.
+pub fn needed_credential(directory: &Path) -> bool {
+    pasc_core::options::SavedOptions::read(&files(directory))
+        .is_some_and(|it| it.needs_credential())
+}
+
 /// Whether the environment says that no state is worth keeping, as in tests and demos. A new one then needs no consent.
 pub fn is_throwaway() -> bool {
     std::env::var_os("PASC_THROWAWAY").is_some_and(|value| value == "1")

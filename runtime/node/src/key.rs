@@ -16,6 +16,8 @@ pub(crate) const FIRST_BYTE: u8 = 1;
 pub(crate) const PROOF_BYTES: usize = 33;
 /// Gives the challenge, without any proof.
 pub(crate) const TARGET: &str = "pasc:challenge";
+/// Says whether the node's clients need a credential, so that an empty member does not serve them without one.
+pub const CREDENTIAL_TARGET: &str = "pasc:credential";
 pub(crate) const MISSING: &str =
     "it lacks the cluster's key; see `cluster.key` in the node's data directory";
 
@@ -39,6 +41,11 @@ impl Key {
         let key = secret.and_then(|it| Hmac::new_from_slice(it.as_bytes()).ok());
         key.map(Key)
             .ok_or_else(|| io::Error::other(format!("a key has at least {MIN_BYTES} characters")))
+    }
+
+    /// The file that exists once the node with this directory enforces the key.
+    pub fn marker(directory: &Path) -> PathBuf {
+        directory.with_added_extension("locked")
     }
 
     fn mac(&self, side: Side, callee: &str, challenge: u64) -> Hmac<Sha256> {
@@ -73,7 +80,7 @@ pub(crate) struct Lock {
 impl Lock {
     /// `directory` is the node's own.
     pub(crate) fn new(key: Key, node: &str, directory: &Path, challenge: u64) -> Lock {
-        let marker = directory.with_added_extension("locked");
+        let marker = Key::marker(directory);
         Lock {
             key,
             node: node.to_owned(),

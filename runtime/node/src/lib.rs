@@ -51,13 +51,13 @@ pub use cgroup::NODES_VARIABLE;
 pub use claims::Claim;
 pub use cores::{release_core, use_two_cores};
 pub use directory::{
-    create_directory, delete_state, has_state, is_throwaway, own_files, replace_file,
-    set_state_aside,
+    create_directory, delete_state, has_state, is_throwaway, needed_credential, own_files,
+    replace_file, set_state_aside,
 };
 pub use endpoint::Endpoint;
 pub use error::{explain, is_descriptor_lost};
 pub use hardware::RECENT_FAULTS;
-pub use key::Key;
+pub use key::{CREDENTIAL_TARGET, Key};
 pub use net::Channel;
 pub use net::listen;
 pub use node::{CallReceipt, FrontHealth, Inlet};

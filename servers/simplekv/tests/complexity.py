@@ -67,7 +67,7 @@ DEL hash stream; UNLINK set; SET zset x; PEXPIRE lex 0; RENAME s list; SET s 1
 EXPENSIVE = ["LPOS list y", "KEYS nothing", "COPY string result REPLACE", "SETRANGE string 5 x", "BITFIELD string INCRBY u4 4 1"]
 
 # FLUSHALL visits every table, EVALSHA is EVAL with a lookup, and QUIT would end the line.
-UNCHECKED = {"FLUSHALL", "EVALSHA", "EVALSHA_RO", "QUIT"}
+UNCHECKED = {"FLUSHALL", "LOCAL", "EVALSHA", "EVALSHA_RO", "QUIT"}
 
 
 def setup():

@@ -54,7 +54,8 @@ class Member(Debian):
             self.keys[f"server.{id}"] = f"127.0.0.1:{port + 1}:{port + 2};127.0.0.1:{port}"
 
     def command(self):
-        return [PASC, "serve", "zookeeper", "--config", self.write_config()] if self.is_ours else super().command()
+        portable = "--set=process.server.params.portable_sessions=true"
+        return [PASC, "serve", "zookeeper", "--config", self.write_config(), portable] if self.is_ours else super().command()
 
     def is_up(self):
         return b"Mode:" in self.word(b"srvr")

@@ -157,7 +157,7 @@ fn listed_members(cluster_file: &str) -> Option<String> {
             (*place).to_owned()
         }
     });
-    Some(Vec::from_iter(entries).join(","))
+    Some(Vec::from_iter(entries).join(",")).filter(|list| !list.is_empty())
 }
 
 /// Whether a file can be nobody's cluster file, or is the expected one with another first line.

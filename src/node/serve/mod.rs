@@ -89,6 +89,7 @@ pub(crate) fn serve(args: &ServeArgs) -> Result<Code, Failed> {
                 set: settings(args),
                 fresh: false,
                 new_state,
+                forget: forgotten_credential(args),
                 insecure: args.insecure,
                 optimise: args.optimise,
             };
@@ -132,12 +133,18 @@ fn settings(args: &ServeArgs) -> Vec<String> {
         .collect()
 }
 
+fn forgotten_credential(args: &ServeArgs) -> Option<String> {
+    let mut names = args.forget.iter();
+    names.find(|name| remembered::is_credential(name)).cloned()
+}
+
 fn node_args(args: &ServeArgs, data: &Path, name: &str) -> NodeArgs {
     NodeArgs {
         cluster: data.join(FILE),
         name: Some(name.to_owned()),
         set: settings(args),
         new_state: args.new_state,
+        forget: forgotten_credential(args),
         insecure: args.insecure,
         metrics: args.metrics.clone(),
         record: None,

@@ -6,6 +6,7 @@ use super::directory::{FILE as CLUSTER_FILE, stored_nodes};
 use super::options::{ServeArgs, Server};
 use super::released;
 use crate::load::cluster::read_text;
+use crate::node::credential;
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use std::collections::BTreeMap;
@@ -21,6 +22,12 @@ const HEADING: &str =
 const FORCED: &str = "forced";
 /// These settings of the cluster file override guards.
 const ONE_TIME_SETTINGS: [&str; 2] = ["nodes.bootstrap", "force_rollback"];
+const CREDENTIALS: [&str; 4] = [
+    "password-file",
+    "token-file",
+    "client-certificates",
+    "client-authority",
+];
 /// Giving one of these options replaces the others that choose the nodes and ports in another way.
 const RIVALS: [(&str, &[&str]); 3] = [
     ("nodes", &["members", "id", "metrics", "config"]),
@@ -60,7 +67,8 @@ impl Remembered {
     pub(super) fn complete(args: &mut ServeArgs, data: &Path) -> Result<Remembered, Failed> {
         let (given, mut all) = (table_of(args), read(data, args.config.is_some())?);
         let forced = all.remove(FORCED);
-        for name in &args.forget {
+        for name in &args.forget.clone() {
+            check_name(name, args)?;
             forget(&mut all, name.trim_start_matches('-'));
         }
         for (_, replaced) in RIVALS.iter().filter(|(name, _)| given.contains_key(*name)) {
@@ -165,7 +173,32 @@ fn names(options: &Table) -> Vec<String> {
     options.iter().flat_map(of_option).collect()
 }
 
-/// A name that is not remembered is no error, so that the same command can run twice. The note on kept options shows a misspelling.
+/// Whether forgetting this option can open a server to all.
+pub(super) fn is_credential(name: &str) -> bool {
+    let name = name.trim_start_matches('-');
+    CREDENTIALS.contains(&name)
+        || [credential::NAME, "set"].contains(&name)
+        || name.ends_with(".password")
+}
+
+fn check_name(name: &str, args: &mut ServeArgs) -> Result<(), Failed> {
+    let option = name
+        .trim_start_matches('-')
+        .split('.')
+        .next()
+        .unwrap_or_default();
+    let known = fields(args).into_iter().map(|(name, _)| name);
+    let known = Vec::from_iter(known.chain(["set", credential::NAME].map(String::from)));
+    if known.iter().any(|it| it == option) {
+        return Ok(());
+    }
+    Err(Failed::usage(format!(
+        "`--forget` knows no option `{option}`; choose from: {}",
+        known.join(", ")
+    )))
+}
+
+/// An option that is not remembered is no error, so that the same command can run twice.
 fn forget(options: &mut Table, name: &str) {
     match name.split_once('.') {
         Some((option, key)) => {
@@ -173,6 +206,7 @@ fn forget(options: &mut Table, name: &str) {
                 .get_mut(option)
                 .and_then(|it| it.as_table_mut()?.remove(key))
         }
+        None if name == credential::NAME => options.retain(|it, _| !CREDENTIALS.contains(&it)),
         None => _ = options.remove(name),
     }
 }

@@ -26,6 +26,18 @@ impl Plan {
         http.map_or(Ok(()), |http| self.served_kind(http).map(drop))
     }
 
+    /// Fails if a node's file of tokens or its directory of certificates is missing.
+    pub fn check_files(&self, node: usize) -> Result<(), Failed> {
+        let tokens = self.config.http.as_ref().and_then(|it| it.tokens.as_ref());
+        let tokens = tokens.map(|path| self.expand(node, path));
+        let authority = self.node_tls(node)?.and_then(|tls| tls.files.authority);
+        tokens.into_iter().chain(authority).try_for_each(|path| {
+            std::fs::metadata(&path)
+                .map(drop)
+                .map_err(|error| Failed::read(path.display(), &error))
+        })
+    }
+
     /// The HTTP port of a node, if it has one.
     pub fn http_port(&self, node: usize) -> Result<Option<HttpPort>, Failed> {
         let Some(http) = &self.config.http else {

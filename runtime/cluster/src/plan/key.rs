@@ -5,6 +5,7 @@
 
 use super::Plan;
 use pasc_console::exit::Failed;
+use pasc_core::options::SavedOptions;
 use pasc_node::Key;
 use pasc_traces::json::hex;
 use std::fs::{self, File};
@@ -14,41 +15,46 @@ use std::path::{Path, PathBuf};
 const FILE: &str = "cluster.key";
 
 impl Plan {
-    /// Whether clients need a password, a token or rights in an access list.
+    /// Whether clients need a password, a token or a certificate.
+    pub fn needs_credential(&self) -> bool {
+        SavedOptions::of(&self.config, &self.members).needs_credential()
+    }
+
+    /// Whether that is so, or the program can check its clients in another way.
     pub fn has_credentials(&self) -> bool {
-        let has_tokens = self
-            .config
-            .http
-            .as_ref()
-            .is_some_and(|http| http.tokens.is_some());
-        let has_password = |kind: &pasc_host::config::Kind| {
-            let given = kind.params.get("password");
-            !kind.secrets.is_empty() || given.is_some_and(|it| it.as_str() != Some(""))
-        };
         // Only ZooKeeper has this parameter, and its clients can always set access lists.
         let mut params = self.programs.iter().flat_map(|program| &program.params);
-        has_tokens
-            || self.config.process.iter().any(has_password)
+        self.needs_credential()
+            || self
+                .config
+                .process
+                .iter()
+                .any(|kind| !kind.secrets.is_empty())
             || params.any(|it| it.name == "super_digest")
     }
 
-    /// The key for a node that is about to start, if its cluster needs one.
-    pub fn provide_key(&self) -> Result<Option<Key>, Failed> {
+    /// The key for a node that is about to start, if its cluster has or needs one.
+    pub fn provide_key(&self, node: usize) -> Result<Option<Key>, Failed> {
         let requires_tls = self
             .config
             .tls
             .as_ref()
             .is_some_and(|tls| tls.is_required());
-        let checks_clients = self
-            .config
-            .port
-            .iter()
-            .any(|port| port.client_certificates != Default::default());
-        if requires_tls || !self.has_credentials() && !checks_clients {
+        let path = self.directory().join(FILE);
+        if requires_tls || !self.has_credentials() && !path.exists() {
             return Ok(None);
         }
-        let path = self.directory().join(FILE);
         if !path.exists() {
+            let marker = Key::marker(&self.directory().join(&self.members.nodes[node]));
+            if marker.exists() && self.members.nodes.len() > 1 {
+                return Err(Failed::in_file(
+                    &path,
+                    format!(
+                        "the cluster's key is gone; copy it from another member. If none has it, delete {} and its like on each",
+                        marker.display()
+                    ),
+                ));
+            }
             let written = self.new_key().and_then(|text| create(&path, &text));
             written.map_err(|error| Failed::write(path.display(), &error))?;
         }

@@ -59,6 +59,7 @@ impl Node {
         }
         let guard = Guard {
             requires_tls,
+            needs_credential: setup.settings.options.needs_credential(),
             lock: lock.clone(),
         };
         let mut monitor = Monitor::new(&setup, capacity.http, guard, poller.waker(), &log);

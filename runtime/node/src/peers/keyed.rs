@@ -1,18 +1,19 @@
 //! What the [key](crate::key) of the node port means for guests and links.
 
-use super::Peers;
 use super::guests::Standing;
 use super::link::Link;
 use super::signal::{Hello, KeyAnswer, Signal};
+use super::{PROTOCOL, Peers};
 use crate::key::MISSING;
 use crate::net::Network;
+use pasc_core::membership::Membership;
 use pasc_core::system::Level;
+use pasc_host::guard::Damaged;
 
 impl Peers {
     /// Whether the key lets a guest go on. If not, it is closed.
     pub(super) fn passes_lock(&mut self, guest: usize, name: &str, network: &mut Network) -> bool {
-        let is_barred =
-            self.lock.as_ref().is_some_and(|it| it.is_enforced()) && self.guests.lacks_key(guest);
+        let is_barred = self.bars(guest);
         if is_barred {
             let denied = Signal::Denied(MISSING.replacen("it lacks", "we lack", 1)).to_frame();
             self.guests.send(guest, &denied, &mut network.poller);
@@ -43,6 +44,34 @@ impl Peers {
             &mut network.poller,
         );
         true
+    }
+
+    /// A caller that wants another node has proved the key for that one. So it only learns whom it has reached. Returns whether it has.
+    pub(super) fn redirects(
+        &mut self,
+        guest: usize,
+        hello: &Hello,
+        membership: &Membership,
+        network: &mut Network,
+    ) -> Result<bool, Damaged> {
+        let identity = membership.introduction()?;
+        if identity.node == hello.to || !self.bars(guest) {
+            return Ok(false);
+        }
+        self.guests.set_standing(guest, Standing::Refused);
+        let (protocol, key) = (Some(PROTOCOL), None);
+        let refused = Signal::Refused {
+            identity,
+            protocol,
+            key,
+        };
+        self.guests
+            .send(guest, &refused.to_frame(), &mut network.poller);
+        Ok(true)
+    }
+
+    fn bars(&self, guest: usize) -> bool {
+        self.lock.as_ref().is_some_and(|it| it.is_enforced()) && self.guests.lacks_key(guest)
     }
 
     pub(super) fn key_answer(&self, run: u64) -> Option<KeyAnswer> {

@@ -449,6 +449,8 @@ impl Link {
                 return Ok(None);
             }
         };
+        // Another node at this address cannot prove the key for the one that was called. The next check refuses it.
+        let lock = lock.filter(|_| other.node == self.node());
         if lock.is_some_and(|lock| !self.check_key(key, lock, membership.run())) {
             self.refusal = Some(MISSING.to_owned());
             membership.note_refusal(&format!("{} at {}", self.node(), self.place()), MISSING);

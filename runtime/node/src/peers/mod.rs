@@ -332,6 +332,7 @@ impl Peers {
         network: &mut Network,
     ) -> Result<(), Damaged> {
         if self.challenges(guest, hello, network)
+            || self.redirects(guest, hello, membership, network)?
             || !self.may_link(guest, &hello.identity.node, network)
         {
             return Ok(());

@@ -51,6 +51,7 @@ pub(super) struct Web {
 /// What protects the node port.
 pub(crate) struct Guard {
     pub(crate) requires_tls: bool,
+    pub(crate) needs_credential: bool,
     pub(crate) lock: Option<Arc<Lock>>,
 }
 
@@ -254,6 +255,7 @@ impl Web {
             key::TARGET if let Some(lock) = &self.guard.lock => {
                 ("200 OK", TEXT, lock.challenge.to_string())
             }
+            key::CREDENTIAL_TARGET => ("200 OK", TEXT, self.guard.needs_credential.to_string()),
             backup::IDENTITY_TARGET => (
                 "200 OK",
                 "application/json",
