@@ -26,8 +26,9 @@ fn one_node_that_has_all_keys_restores_a_cluster_of_another_size() {
     old.await_caught_up();
     old.kill(&[3]);
     increment_all(&old, 1, 1);
+    old.expect("backup two --wait 1m --name n1", 0, "two");
     old.kill(&[2]);
-    old.expect("backup none --wait 100ms --name n1", 6, "s");
+    old.expect("backup none --wait 100ms --name n1", 6, "n1: ");
     old.launch(&[2], "");
     old.launch(&[3], "");
     old.node(3).wait_for("` listens on");

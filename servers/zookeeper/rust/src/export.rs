@@ -61,7 +61,7 @@ impl Draft {
         let failed = |error| Failed::write(version.display(), &error);
         let directory = unfinished(version);
         remove_unfinished(&directory).map_err(failed)?;
-        fs::create_dir_all(version.with_file_name(".")).map_err(failed)?;
+        fs::create_dir_all(version.with_file_name("")).map_err(failed)?;
         pasc_node::create_directory(&directory).map_err(failed)?;
         let first = source.settle(Wish::Pause)?;
         files::write(&source.read(&first)?, &directory).map_err(failed)?;
