@@ -135,7 +135,7 @@ def ports_of_another_service():
     with serving([local(1)]) as (server,):
         assert "other processes" not in pasc(server, "status", CLUSTER)
         text = (server.directory / CLUSTER).read_text()
-        (server.directory / "other.toml").write_text(text.replace('name = "entries"', 'name = "other"'))
-        says(pasc(server, "status", "other.toml"), "n1 runs other processes than the cluster file lists")
-        message = pasc(server, "backup", "other.toml", "saved", succeeds=False)
+        (server.directory / "data/other.toml").write_text(text.replace('name = "entries"', 'name = "other"'))
+        says(pasc(server, "status", "data/other.toml"), "n1 runs other processes than the cluster file lists")
+        message = pasc(server, "backup", "data/other.toml", "saved", succeeds=False)
         assert "does not match the cluster file" in message and "--force" not in message, message

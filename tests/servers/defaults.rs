@@ -205,6 +205,7 @@ fn a_password_stays_until_it_is_forgotten() {
         let server = serve(&folder, port, args);
         let mut client = connect(&server.wait_for("` listens on "));
         assert_answer(&mut client, &[b"GET k\r\n"], answer);
+        assert_eq!(server.stop(), Some(0));
     }
 }
 

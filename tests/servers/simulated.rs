@@ -45,6 +45,7 @@ fn clusters_keep_their_guarantees_under_faults() {
         "simplekv/tests/sim-remove",
         "simplekv/tests/sim-copies",
         "simplekv/tests/sim-leave",
+        "simplekv/tests/sim-restore",
     ] {
         simulate(name);
     }

@@ -214,7 +214,7 @@ def missing_shares():
         restore_first(2)
         for member in members:
             member.start()
-        wait_for("the advice", lambda: "Stop all nodes, and restore each" in members[0].ask("GET key"))
+        wait_for("the advice", lambda: "Stop all nodes, and restore each" in members[0].log())
         restore_first(5)
         start(members)
         check(members, "early")
@@ -257,12 +257,12 @@ def late_survivor():
 
 
 def other_list():
-    """A node of SimpleKV starts without its list, or with a longer one. The operator follows both pieces of advice."""
+    """A node of SimpleKV is told to forget its list, or gets a longer one. The operator follows both pieces of advice."""
     with cluster(SimpleKv) as members:
         first = members[0]
         added = SimpleKv(first.node_port - 1, 4, 4)
         first.stop()
-        for flags in ([], ["--id=1", added.flags[1]]):
+        for flags in (["--forget=id", "--forget=members"], ["--id=1", added.flags[1]]):
             first.flags = flags
             refusal = first.pasc(*first.command()[1:], code=2)
             assert "--data" not in refusal and "raise `count` and extend `nodes.listen`" in refusal, refusal

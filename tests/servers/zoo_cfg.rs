@@ -232,7 +232,7 @@ fn a_server_takes_over_and_hands_back_with_all_stats_and_sessions() {
         &elsewhere,
     ]);
     assert!(
-        exported.out.contains("ephemeral: 4, sessions: 3"),
+        exported.out.contains("ephemeral: 4, sessions: 4"),
         "{}{}",
         exported.out,
         exported.err

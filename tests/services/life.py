@@ -4,7 +4,6 @@
 import base64
 import hashlib
 import json
-import re
 import socket
 import subprocess
 import time
@@ -159,7 +158,7 @@ def mailboxes():
 
 
 def starvation():
-    routes = "--expose=" + ",".join(re.findall(r"(?m)^\s*on ([A-Z]\w*)", SHOP))
+    routes = "--expose=Storm,Fork,Show,Spin,Write,Hold"
     with serving(service(SHOP, 3, "--limit=instructions=2000000", "--limit=state_words=400000", routes)) as members:
         member = members[0]
         # One after the other, these would take far longer than the test waits.
