@@ -63,7 +63,7 @@ def write_to_a_larger_peer():
 
 
 def fill_both_sides():
-    with serving(cluster(SMALL, 2)) as nodes:
+    with serving(cluster([*SMALL, "params.majority=false"], 2)) as nodes:
         wait_until_caught_up(nodes)
         one, other = nodes
         other.stop()
