@@ -11,6 +11,8 @@ from harness import argument_parser, isolate, serving, verdict, wait_for, wait_u
 from harness.simplekv import SimpleKv, cluster, failures
 
 SMALL = ["limits.state_words=1000000", "params.slots=256"]
+# With majorities, a write that the only peer lacks room for, or misses, ends with `NOREPLICAS`.
+EVENTUAL = [*SMALL, "params.majority=false"]
 
 
 def run(node, commands):
@@ -53,8 +55,8 @@ def add_ttls():
 
 
 def write_to_a_larger_peer():
-    nodes = cluster(SMALL, 2)
-    nodes[0] = SimpleKv(SMALL[1:], 2, nodes[1].ports, 1)
+    nodes = cluster(EVENTUAL, 2)
+    nodes[0] = SimpleKv(EVENTUAL[1:], 2, nodes[1].ports, 1)
     with serving(nodes):
         wait_until_caught_up(nodes)
         fill(nodes[0])
@@ -63,7 +65,7 @@ def write_to_a_larger_peer():
 
 
 def fill_both_sides():
-    with serving(cluster([*SMALL, "params.majority=false"], 2)) as nodes:
+    with serving(cluster(EVENTUAL, 2)) as nodes:
         wait_until_caught_up(nodes)
         one, other = nodes
         other.stop()
