@@ -249,6 +249,7 @@ def stale_survivor():
         for member in shop.members:
             member.start()
         sees("no-quorum", "no quorum: no leader is in contact with this server and a majority", third.status)
+        wait_for("the new directories", lambda: first.files.exists() and second.files.exists())
         assert restore_best(shop) == "rescue/monday.backup"
         shop.check()
 

@@ -101,7 +101,7 @@ impl Invariants {
     }
 
     /// Names the invariants that cost at least a tenth of the costliest.
-    fn slow_note(&self, world: &World) -> String {
+    fn slow_note(&self, world: &World) -> phrase::Phrase {
         let highest = self.costs.values().copied().max().unwrap_or(0);
         let costly = self.costs.iter().filter(|(_, cost)| **cost >= highest / 10);
         let names = costly.map(|((process, number), _)| {
@@ -111,9 +111,10 @@ impl Invariants {
                 program.handlers[*number as usize].name
             )
         });
-        format!(
-            "note: most of this test's time goes into checking {} after every input; `--final-invariants` checks only at the end",
-            Vec::from_iter(names).join(" and ")
+        let names = Vec::from_iter(names).join(" and ");
+        phrase!(
+            "note: most of this test's time goes into checking {names} after every input; {} checks only at the end",
+            phrase::switch("final-invariants")
         )
     }
 
