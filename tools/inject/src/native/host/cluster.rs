@@ -72,10 +72,10 @@ impl<'s> Server<'s> {
             let output = File::options().create(true).append(true).open(log)?;
             let mut command = Command::new(executable);
             command.args(arguments).current_dir(path(""));
-            command.env("PASC_THROWAWAY", "1");
             command.stdin(File::open(path("empty"))?);
             command.stdout(output.try_clone()?).stderr(output);
             sandbox::confine(&mut command, &self.filter);
+            command.env("PASC_THROWAWAY", "1");
             command.envs(
                 self.settings
                     .is_service
