@@ -65,11 +65,28 @@ def conflict(first, second, node):
     assert code == 1 and '"other" of database 0 differs' in output and "verified 1 key" in output, output
 
 
+def refusals():
+    """No node counts twice as a source, and a store keeps its number of databases."""
+    with serving([Redis(), *cluster(["params.copies=1"], size=2)]) as (target, one, other):
+        wait_until_caught_up([one, other])
+        for number in range(20):
+            one.client().set(number, 1)
+        for second, copied in ((one, 0), (other, 20)):
+            sources = ["--source", one.address, "--source", second.address]
+            ran = subprocess.run([PASC, "simplekv", "export", *sources, "--target", target.address], capture_output=True, check=False)
+            assert (ran.returncode == 0, target.client().dbsize()) == (copied > 0, copied), ran
+        one.stop()
+        one.settings.append("process.store.params.databases=32")
+        one.start()
+        wait_for("the refusal", lambda: "this store was created with 16" in one.log())
+
+
 def main():
     parser = argument_parser(__doc__)
     parser.add_argument("--keys", type=int, default=1_000_000, help="how many keys to move [default: 1000000]")
     options = parser.parse_args()
     isolate()
+    refusals()
     with serving([Redis("--enable-debug-command", "yes") for _ in range(2)]) as (first, second), serving(cluster()) as nodes:
         wait_until_caught_up(nodes)
         round_trip(first, second, nodes, options.keys)
