@@ -85,7 +85,7 @@ impl Failed {
         self.report_in(Wording::Options)
     }
 
-    /// Like [`Failed::report`], for a user who writes settings in this way.
+    /// Like [`Failed::report`], but names settings in the given wording.
     pub fn report_in(&self, wording: Wording) -> Code {
         say(format!("error: {}", self.text.worded(wording)));
         self.code

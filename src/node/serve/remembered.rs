@@ -18,7 +18,7 @@ const FILE: &str = "options.toml";
 const FORMAT: i64 = 1;
 const HEADING: &str =
     "# `pasc serve` keeps its options here. To drop one, start it with `--forget OPTION`.";
-/// The checksum of the program that the last start has forced.
+/// The checksum of the program that was last started with `--force-rollback`.
 const FORCED: &str = "forced";
 /// These settings of the cluster file override guards.
 const ONE_TIME_SETTINGS: [&str; 2] = ["nodes.bootstrap", "force_rollback"];

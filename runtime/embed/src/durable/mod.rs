@@ -154,7 +154,7 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         }
     }
 
-    /// Names the default: a letter stays until you [`acknowledge`](Self::acknowledge) it.
+    /// Does nothing, because a letter stays until you [`acknowledge`](Self::acknowledge) it.
     pub fn keep(&self, _: &Event<Reply>) {}
 
     /// Stops the program for all clones, and waits until the directory is unlocked. If a failure has stopped the program,

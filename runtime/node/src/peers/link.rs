@@ -88,7 +88,7 @@ pub(crate) struct Link {
     tls_problem: Option<String>,
     /// The peer's challenge, until the next attempt answers it.
     challenge: Option<u64>,
-    /// What the present connection has begun with.
+    /// The proof that was sent at the start of this connection.
     proof: Option<Proof>,
     /// Whether the peer's last answer has proved the key. `None` before any, and if this node has no key.
     has_key: Option<bool>,
