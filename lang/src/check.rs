@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::diagnostics::Diagnostic;
+use crate::diagnostics::{Diagnostic, intended};
 use crate::resolve::{self, Files};
 use crate::source::Span;
 use crate::typed::Module;
@@ -12,9 +12,27 @@ use crate::{lints, lowering};
 
 /// Leaves the diagnostics in `checker.names`.
 fn run_stages(checker: &mut Checker<'_>) -> Option<Module> {
+    let module = build_module(checker);
+    let files = checker.files;
+    checker.names.diagnostics.retain_mut(|found| {
+        if !found.code.is_likely_mistake() {
+            return true;
+        }
+        intended::mention(found);
+        !checker.extras.is_lenient
+            && !files.part_at(found.span).is_library
+            && !intended::is_intended(found, &files.source)
+    });
+    module
+}
+
+fn build_module(checker: &mut Checker<'_>) -> Option<Module> {
     let (annotated, draft) = checker.program();
     let names = &mut checker.names;
-    let watched = lints::check(&annotated, names, checker.files);
+    let mut checks = lints::check(&annotated, names, checker.files);
+    if checker.extras.is_lenient {
+        checks.copies.clear();
+    }
     let Draft {
         mut module,
         handlers,
@@ -23,7 +41,7 @@ fn run_stages(checker: &mut Checker<'_>) -> Option<Module> {
     module.functions = annotated.functions?;
     lowering::add_handlers(names, handlers, &mut module)?;
     lints::check_module(&module, &marks, names);
-    lowering::finish(names, &mut module, watched, annotated.prebuilt)?;
+    lowering::finish(names, &mut module, checks, annotated.prebuilt)?;
     Some(module)
 }
 
@@ -82,6 +100,7 @@ pub(crate) fn trees(files: &Files) -> Result<Trees, Vec<Diagnostic>> {
         |_| false,
         |mut checker| {
             checker.expr_types = Some(BTreeMap::new());
+            checker.extras.is_lenient = true;
             run_stages(&mut checker);
             (checker.expr_types, checker.names.diagnostics)
         },

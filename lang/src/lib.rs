@@ -30,6 +30,7 @@ mod check;
 mod codegen;
 mod diagnostics;
 pub mod editor;
+mod fix;
 mod flow;
 mod folder;
 mod format;
@@ -47,6 +48,7 @@ mod typing;
 pub use diagnostics::{
     Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
 };
+pub use fix::{Confirmed, Fixed, fix};
 pub use folder::{Scope, check_scoped};
 pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};
@@ -136,6 +138,7 @@ pub fn compile_once(source: &SourceFile, optimises: bool) -> Result<Program, Vec
         source,
         Extras {
             debug: true,
+            is_lenient: true,
             ..Extras::default()
         },
     )?;
@@ -209,7 +212,11 @@ fn checked_files(
         found.clear();
     } else if !diagnostics.is_empty() {
         // What could not be read may have declared or used the names in question.
-        found.retain(|diagnostic| diagnostic.is_error() && !diagnostic.code.is_about_names());
+        found.retain(|diagnostic| {
+            diagnostic.is_error()
+                && !diagnostic.code.is_about_names()
+                && !diagnostic.code.is_likely_mistake()
+        });
     }
     diagnostics.extend(found);
     let mut diagnostics = files.shown(diagnostics);

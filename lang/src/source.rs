@@ -17,6 +17,8 @@ pub struct SourceFile {
     pub text: String,
     /// The files that it uses, and those that they use; each is named as [`crate::used_files`] says.
     pub modules: Vec<SourceFile>,
+    /// Whether it is a part of a larger program, whose main file decides the order of handlers in different files.
+    pub is_part: bool,
     /// CRC-32 of name and text when they were read.
     crc: u32,
 }
@@ -28,6 +30,7 @@ impl SourceFile {
             name: name.into(),
             text: text.into(),
             modules: Vec::new(),
+            is_part: false,
             crc: 0,
         };
         file.crc = file.calculated();
@@ -236,6 +239,26 @@ impl Span {
     pub(crate) fn last_byte(self) -> Span {
         let start = self.end.saturating_sub(1);
         Span { start, ..self }
+    }
+
+    /// The empty span at its start.
+    pub(crate) fn before(self) -> Span {
+        Span {
+            end: self.start,
+            ..self
+        }
+    }
+
+    /// The empty span at its end.
+    pub(crate) fn after(self) -> Span {
+        Span {
+            start: self.end,
+            ..self
+        }
+    }
+
+    pub(crate) fn contains(self, inner: Span) -> bool {
+        self.start <= inner.start && inner.end <= self.end
     }
 
     /// The shortest span that holds both.

@@ -7,7 +7,7 @@
 pub enum Severity {
     /// The program cannot be run.
     Error,
-    /// The program runs, but part of it is of no use.
+    /// The program gives the right results, but is untidy or slow.
     Warning,
 }
 
@@ -26,6 +26,11 @@ impl Code {
     /// Whether the parser has had to skip or invent tokens.
     pub(crate) fn breaks_structure(&self) -> bool {
         [&BAD_CHARACTER, &OPEN_LITERAL, &UNBALANCED, &SYNTAX].contains(&self)
+    }
+
+    /// Whether the code is valid, and a comment can say that it is intended.
+    pub(crate) fn is_likely_mistake(&self) -> bool {
+        self.number.starts_with("E05")
     }
 
     /// Whether it reports an unknown name.
@@ -146,6 +151,7 @@ codes! {
     CHANGED_TWICE = "E0314" Error "variable changed in two ways"
     OUTSIDE_ATTEMPT = "E0315" Error "outside an attempt"
 
+    BAD_REGEX = "E0316" Error "invalid regular expression"
     BAD_MIGRATION = "E0320" Error "invalid migration"
     BAD_MARK = "E0321" Error "invalid status or mailbox"
 
@@ -155,27 +161,31 @@ codes! {
 
     TYPE_TOO_LARGE = "E0402" Error "type too large"
 
-    // Warnings.
-    UNREACHABLE = "W0001" Warning "unreachable code"
-    HANDLER_UNREACHABLE = "W0002" Warning "unreachable handler"
+    // Likely mistakes. They would give a wrong result, but a program can say that it means them.
+    UNREACHABLE = "E0501" Error "unreachable code"
+    HANDLER_UNREACHABLE = "E0502" Error "unreachable handler"
+    LOST_CHANGE = "E0507" Error "change to a copy is lost"
+    DROPPED_VALUE = "E0509" Error "value is not used"
+    CONSTANT_IN_PATTERN = "E0510" Error "constant looks like a new variable"
+    STALE_COPY = "E0512" Error "old copy undoes a change"
+    REMOVAL_IN_LOOP = "E0513" Error "collection changed inside a loop over it"
+    REPEATED_KEY = "E0514" Error "repeated key"
+    LOST_FRACTION = "E0516" Error "quotient loses its fraction"
+    INVALID_DATE = "E0517" Error "date may not exist"
+    TIME_OR_DELAY = "E0518" Error "time and delay are mixed up"
+    EMPTY_RANGE = "E0519" Error "empty range"
+    UPGRADE_HANDLER = "E0520" Error "`on upgrade` may run twice, or never"
+    LETTER_AS_ANSWER = "E0521" Error "letter can become the answer"
+    MISSPELT_RECEIVER = "E0522" Error "receiver is almost a reliable mailbox"
+    OUTDATED_READ = "E0523" Error "variable is read before a call changes it"
+    UNTYPED_FRACTION = "E0524" Error "fraction has no type"
+    COUNT_IN_PATTERN = "E0525" Error "count in a pattern is inserted as a value"
+
+    // Warnings, which are only about tidiness and speed.
     UNUSED_VARIABLE = "W0003" Warning "unused variable"
     UNUSED_DECLARATION = "W0004" Warning "unused declaration"
     GUARD_NEVER_HOLDS = "W0005" Warning "guard is always false"
     IMPLICIT_COPY = "W0006" Warning "container copied implicitly"
-    LOST_CHANGE = "W0007" Warning "change to a copy is lost"
-    DROPPED_VALUE = "W0009" Warning "value is not used"
-    CONSTANT_IN_PATTERN = "W0010" Warning "constant looks like a new variable"
     PART_MAY_BE_REPLACED = "W0011" Warning "matched value may be replaced"
-    STALE_COPY = "W0012" Warning "old copy undoes a change"
-    REMOVAL_IN_LOOP = "W0013" Warning "collection changed inside a loop over it"
-    REPEATED_KEY = "W0014" Warning "repeated key"
     ALWAYS_FAILS = "W0015" Warning "operation always fails"
-    LOST_FRACTION = "W0016" Warning "quotient loses its fraction"
-    INVALID_DATE = "W0017" Warning "date may not exist"
-    TIME_OR_DELAY = "W0018" Warning "time and delay are mixed up"
-    EMPTY_RANGE = "W0019" Warning "empty range"
-
-    UPGRADE_HANDLER = "W0020" Warning "`on upgrade` may run twice, or never"
-    LETTER_AS_ANSWER = "W0021" Warning "letter can become the answer"
-    MISSPELT_RECEIVER = "W0022" Warning "receiver is almost a reliable mailbox"
 }

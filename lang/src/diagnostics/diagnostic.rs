@@ -88,6 +88,13 @@ impl Diagnostic {
         }
     }
 
+    /// Sets the [`Edit::Confirm`], if there is one. Call it after setting the hint.
+    #[must_use]
+    pub(crate) fn confirmed_by(mut self, edit: impl Into<Option<Edit>>) -> Self {
+        self.edit = edit.into().map(Box::new);
+        self
+    }
+
     #[must_use]
     pub(crate) fn because(mut self, cause: Cause) -> Self {
         self.cause = cause;

@@ -6,6 +6,7 @@ mod cause;
 pub mod codes;
 mod diagnostic;
 mod edit;
+pub(crate) mod intended;
 mod lacks;
 mod render;
 mod suggest;

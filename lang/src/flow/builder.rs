@@ -2,7 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::graph::{ChangeKind, Event, Graph, Node, Sink, Step, Target};
+use super::graph::{ChangeKind, Event, Graph, Node, Path, Sink, Step, Target};
+use super::waiting::{Computed, Top, WaitingValues};
 use super::{Flow, Initial, Store};
 use crate::source::Span;
 use crate::typed::annotated::AnnotatedBody;
@@ -36,6 +37,8 @@ impl<'b> Flow<'b> {
             defined: BTreeSet::new(),
             stores: Vec::new(),
             clauses: Vec::new(),
+            arguments: BTreeMap::new(),
+            waiting: WaitingValues::default(),
             loop_keys: BTreeSet::new(),
         };
         let mut builder = Builder {
@@ -44,6 +47,7 @@ impl<'b> Flow<'b> {
             loops: Vec::new(),
             returns: Vec::new(),
             sinks: vec![Sink::Result],
+            assigned: None,
         };
         builder.block(block);
         let returns = std::mem::take(&mut builder.returns);
@@ -62,6 +66,8 @@ struct Builder<'b> {
     returns: Vec<usize>,
     /// Where the value of the current expression goes.
     sinks: Vec<Sink>,
+    /// The place that the current statement assigns.
+    assigned: Option<Path>,
 }
 
 impl<'b> Builder<'b> {
@@ -115,8 +121,45 @@ impl<'b> Builder<'b> {
         block.value.iter().for_each(|value| self.expr(value));
     }
 
+    /// A block that is a part of an expression. Its hidden variables stand for operands, so what they have read goes on waiting.
+    fn inner_block(&mut self, block: &'b Block) {
+        let only_declares = block
+            .statements
+            .iter()
+            .all(|it| matches!(it.kind, StatementKind::Let { .. }));
+        let branches = matches!(
+            block.value.as_deref().map(|it| &it.kind),
+            Some(ExprKind::If { .. })
+        );
+        let mut later = Vec::new();
+        for statement in &block.statements {
+            let top = self.flow.waiting.top;
+            self.operand(statement);
+            let is_hidden = matches!(statement.kind, StatementKind::Let { local, .. } if self.flow.body.locals[local.0].is_hidden());
+            if !is_hidden {
+                self.flow.waiting.top = top;
+            } else if branches || !only_declares {
+                later.extend(self.flow.waiting.take_above(top));
+            }
+        }
+        block.value.iter().for_each(|value| self.expr(value));
+        self.flow.waiting.put_back(later);
+    }
+
+    /// Runs code whose values are used up when it ends.
+    fn completely(&mut self, run: impl FnOnce(&mut Self)) {
+        let top = self.flow.waiting.top;
+        run(self);
+        self.flow.waiting.top = top;
+    }
+
     fn statement(&mut self, statement: &'b Statement) {
+        self.completely(|it| it.operand(statement));
+    }
+
+    fn operand(&mut self, statement: &'b Statement) {
         use StatementKind::*;
+        let top = self.flow.waiting.top;
         let sinks = match &statement.kind {
             Assign { place, .. }
             | Put { place, .. }
@@ -130,7 +173,39 @@ impl<'b> Builder<'b> {
             Send { .. } | Broadcast { .. } => vec![Sink::Message],
             _ => Vec::new(),
         };
+        let assigned = match &statement.kind {
+            Assign { place, .. } | Put { place, .. } => Some(self.flow.path(place)),
+            _ => None,
+        };
+        let outer = std::mem::replace(&mut self.assigned, assigned);
         self.with_sinks(sinks, |it| it.execute(statement));
+        self.assigned = outer;
+        if matches!(
+            statement.kind,
+            Assign { .. } | Put { .. } | Update { .. } | Change { .. }
+        ) {
+            self.interrupt(top);
+        }
+    }
+
+    /// Notes that the values up to `top` wait while the last node changes something.
+    fn interrupt(&mut self, top: Top) {
+        if let Some(node) = self.current {
+            self.flow.waiting.interrupt(node, top, None);
+        }
+    }
+
+    fn wait(&mut self, path: Path, span: Span) {
+        let can_change = match path.root {
+            Root::State(_) => true,
+            Root::Local(local) => {
+                let known = &self.flow.body.locals[local.0];
+                known.changeable && !known.is_hidden()
+            }
+        };
+        if can_change {
+            self.flow.waiting.push(Computed::Read(path), span);
+        }
     }
 
     fn execute(&mut self, statement: &'b Statement) {
@@ -173,7 +248,7 @@ impl<'b> Builder<'b> {
             }
             StatementKind::Send { to, message } | StatementKind::Broadcast { to, message } => {
                 self.expr(to);
-                message.before.iter().for_each(|it| self.statement(it));
+                message.before.iter().for_each(|it| self.operand(it));
                 message.fields.iter().flatten().for_each(|it| self.expr(it));
             }
             StatementKind::SetTimer { key, delay, .. } => {
@@ -191,6 +266,7 @@ impl<'b> Builder<'b> {
             && !matches!(place.path.last(), Some(PathStep::Index { .. }))
         {
             self.locate(left);
+            self.wait(self.flow.path(place), left.span);
             self.expr(right);
             return self.change(ChangeKind::Update, place, None, span, false);
         }
@@ -334,6 +410,7 @@ impl<'b> Builder<'b> {
         self.locate(expr);
         if let Some(mut path) = self.flow.path_of(expr) {
             path.steps.extend_from_slice(inside);
+            self.wait(path.clone(), expr.span);
             self.add(Event::Read(path));
         }
     }
@@ -347,6 +424,7 @@ impl<'b> Builder<'b> {
         use ExprKind::*;
         const KEYS: &[Step] = &[Step::Key(None), Step::Presence];
         let span = expr.span;
+        let top = self.flow.waiting.top;
         match &expr.kind {
             Int(_) | Float(_) | Bool(_) | Blob(_) | Empty => {}
             Param(_) | Prebuilt(..) | SelfAddress | Sender | Now => {}
@@ -375,7 +453,7 @@ impl<'b> Builder<'b> {
                 parts.for_each(|it| self.expr(it));
             }
             And(left, right) | Or(left, right) => {
-                self.expr(left);
+                self.completely(|it| it.expr(left));
                 let skipped = self.current;
                 self.expr(right);
                 self.join(skipped);
@@ -403,11 +481,17 @@ impl<'b> Builder<'b> {
             } => self.each(clause, &[item]),
             If { arms, otherwise } => self.arms(arms, Some(otherwise)),
             Call(function, arguments) => self.call(*function, arguments, span, is_value),
-            Block(block) => self.block(block),
+            Block(block) => self.inner_block(block),
+        }
+        if matches!(expr.kind, Remove(..) | Take(..) | Insert(..)) {
+            self.flow.waiting.top = top;
+            self.interrupt(top);
         }
     }
 
     fn call(&mut self, function: FunctionId, given: &'b [Argument], span: Span, is_value: bool) {
+        let top = self.flow.waiting.top;
+        self.flow.arguments.insert(span, given);
         let outer = self.sinks.len();
         self.sinks.push(Sink::Argument(function));
         let changed = given.iter().filter_map(Argument::place);
@@ -424,22 +508,34 @@ impl<'b> Builder<'b> {
         let targets = places.map(|(index, place)| (index, self.target(place, span, is_value)));
         let targets = targets.collect();
         self.add(Event::Call(function, targets, span));
+        self.interrupt(top);
+        let waiting = &mut self.flow.waiting;
+        if let (Some(node), Some(assigned)) = (self.current, &self.assigned) {
+            waiting.interrupt(node, waiting.top, Some(assigned.clone()));
+        }
+        waiting.push(Computed::Result(function, top), span);
     }
 
     fn arms(&mut self, arms: &'b [Arm], otherwise: Option<&'b Block>) {
         let mut ends = Vec::new();
+        let top = self.flow.waiting.top;
+        let mut results = Vec::new();
         for arm in arms {
             let mut failed = Vec::new();
             for Condition { bound, holds } in &arm.conditions {
-                bound.iter().for_each(|(it, value)| self.bind(*it, value));
-                self.expr(holds);
+                for (local, value) in bound {
+                    self.completely(|it| it.bind(*local, value));
+                }
+                self.completely(|it| it.expr(holds));
                 failed.extend(self.current);
             }
             self.block(&arm.block);
+            results.extend(self.flow.waiting.take_above(top));
             ends.extend(self.current.take());
             self.join(failed);
         }
         otherwise.into_iter().for_each(|block| self.block(block));
+        self.flow.waiting.put_back(results);
         self.join(ends);
     }
 
@@ -447,7 +543,7 @@ impl<'b> Builder<'b> {
         self.add(Event::Join);
         let head = self.current;
         self.loops.push((head, Vec::new()));
-        self.expr(condition);
+        self.completely(|it| it.expr(condition));
         let is_endless = matches!(condition.kind, ExprKind::Bool(true));
         let done = self.current.filter(|_| !is_endless);
         self.block(body);
@@ -457,6 +553,7 @@ impl<'b> Builder<'b> {
     }
 
     fn for_loop(&mut self, clause: &'b Clause, body: &'b Block) {
+        self.completely(|it| it.source(clause));
         let head = self.begin_turn(clause);
         self.loops.push((head, Vec::new()));
         self.block(body);
@@ -467,20 +564,27 @@ impl<'b> Builder<'b> {
 
     /// A comprehension or quantifier, which evaluates `items` in each turn.
     fn each(&mut self, clause: &'b Clause, items: &[&'b Expr]) {
+        let top = self.flow.waiting.top;
+        self.source(clause);
+        let source = self.flow.waiting.take_above(top);
         let head = self.begin_turn(clause);
         items.iter().for_each(|item| self.expr(item));
+        self.flow.waiting.put_back(source);
         self.repeat(head);
         self.join(head);
     }
 
-    /// Evaluates the source of a loop, and begins a turn. Returns the head of the loop.
-    fn begin_turn(&mut self, clause: &'b Clause) -> Option<usize> {
+    fn source(&mut self, clause: &'b Clause) {
         match &clause.source {
             Source::Values(values) => self.expr(values),
             Source::Range(from, to) => [from, to].into_iter().for_each(|it| self.expr(it)),
         }
         let bounds = clause.window.bounds.iter();
         bounds.for_each(|bound| self.expr(&bound.value));
+    }
+
+    /// Begins a turn of a loop, and returns the loop's head.
+    fn begin_turn(&mut self, clause: &'b Clause) -> Option<usize> {
         self.add(Event::Join);
         let head = self.current;
         if let Some(key) = self.distinct_key(clause) {
@@ -492,7 +596,7 @@ impl<'b> Builder<'b> {
         self.flow.initial.extend(element);
         clause.parts.iter().for_each(|part| self.statement(part));
         if let Some(condition) = &clause.condition {
-            self.expr(condition);
+            self.completely(|it| it.expr(condition));
             let selected = self.current;
             self.repeat(head);
             self.current = selected;

@@ -6,7 +6,7 @@ use super::{ChangeKind, Event, Flow, Path, Step};
 use crate::source::Span;
 use crate::typed::alias::Alias;
 use crate::typed::annotated::Instance;
-use crate::typed::{FunctionId, LocalId, Root};
+use crate::typed::{FunctionId, LocalId, Place, Root};
 
 /// A path, and how it changes.
 pub(crate) type Change = (Path, ChangeKind);
@@ -129,4 +129,27 @@ pub(crate) struct WatchedPart {
     pub(crate) uses: BTreeSet<Span>,
     /// The calls and changes that may replace it.
     pub(crate) causes: BTreeSet<Span>,
+}
+
+/// What lowering must check at run time, because the lints cannot tell.
+#[derive(Debug, Default)]
+pub(crate) struct RunTimeChecks {
+    pub(crate) parts: WatchedParts,
+    /// By the span of their body, for each instance of it.
+    pub(crate) copies: BTreeMap<Span, VecDeque<Vec<WatchedCopy>>>,
+}
+
+/// A copy that is stored back, after a change that hits its original only if two keys are equal.
+#[derive(Debug)]
+pub(crate) struct WatchedCopy {
+    /// The variable that is declared when the copy is made.
+    pub(crate) start: LocalId,
+    /// Its keys can be computed before that declaration.
+    pub(crate) original: Place,
+    /// The assignments that store the copy, with what they say if it is stale.
+    pub(crate) stores: BTreeMap<Span, String>,
+    /// The assignments that make the copy again.
+    pub(crate) renewals: BTreeSet<Span>,
+    /// Whether a store can follow another store or a renewal.
+    pub(crate) is_used_again: bool,
 }

@@ -94,7 +94,7 @@ impl Flow<'_> {
     }
 
     /// The variable, or the part of one, that an expression is.
-    fn exact_of(&self, expr: &Expr) -> Option<ExactPath> {
+    pub(crate) fn exact_of(&self, expr: &Expr) -> Option<ExactPath> {
         Some(match &expr.kind {
             ExprKind::Local(local) => ExactPath::whole(Root::Local(*local)),
             ExprKind::State(state) => ExactPath::whole(Root::State(*state)),
@@ -105,7 +105,7 @@ impl Flow<'_> {
     }
 
     /// The value that stands for a variable in a key.
-    fn definition(&self, local: LocalId) -> Option<&Expr> {
+    pub(crate) fn definition(&self, local: LocalId) -> Option<&Expr> {
         let Some(Initial::Value(value)) = self.initial.get(&local) else {
             return None;
         };

@@ -4,12 +4,15 @@ mod builder;
 pub(crate) mod changes;
 pub(crate) mod exact;
 mod graph;
+pub(crate) mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use crate::source::Span;
 use crate::typed::annotated::AnnotatedBody;
 use crate::typed::*;
+use waiting::WaitingValues;
+
 pub(crate) use graph::{ChangeKind, Event, Graph, Node, Path, Sink, Step, Target};
 
 /// The flow of one body.
@@ -24,6 +27,9 @@ pub(crate) struct Flow<'b> {
     pub(crate) stores: Vec<Store<'b>>,
     /// The clauses of all loops and comprehensions.
     pub(crate) clauses: Vec<&'b Clause>,
+    /// The arguments of each call, by its span.
+    pub(crate) arguments: BTreeMap<Span, &'b [Argument]>,
+    pub(crate) waiting: WaitingValues,
     /// The variables of loops that have another value in each turn.
     loop_keys: BTreeSet<LocalId>,
 }

@@ -266,7 +266,7 @@ fn kind(token: Token) -> Token<'static> {
         Expect Nothing Unordered Timer Volatile Drop Upgrade Set Cancel Advance LeftBrace RightBrace LeftParen RightParen
         LeftBracket RightBracket Comma Colon Dot DotDot DotDotEqual Assign AddAssign SubAssign MulAssign
         DivAssign RemAssign Equal NotEqual Less LessEqual Greater GreaterEqual Plus Minus Star
-        Slash Percent
+        Slash Div Percent
     }
 }
 

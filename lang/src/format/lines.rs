@@ -38,7 +38,10 @@ pub(super) fn lines(text: &str) -> Vec<Line<'_>> {
     let parsed = lex(text).tokens;
     for (result, range) in Token::lexer(text).spanned() {
         let mut token = result.unwrap_or(Token::Bad);
-        if matches!(token, Token::Attempt | Token::Fail | Token::Lower("at")) {
+        if matches!(
+            token,
+            Token::Attempt | Token::Fail | Token::Lower("at" | "div")
+        ) {
             // Names and statements are spaced differently.
             let index = parsed.binary_search_by_key(&range.start, |token| token.0);
             token = index.map_or(token, |index| parsed[index].1);

@@ -1,4 +1,4 @@
-//! Warns of a timer that is given a time for a delay, or the reverse. Both are a `duration`, so types cannot tell them apart.
+//! Reports a timer that is given a time for a delay, or the reverse. Both are a `duration`, so types cannot tell them apart.
 
 use super::{Context, DAY_US};
 use crate::diagnostics::{Diagnostic, codes};

@@ -1,6 +1,6 @@
-//! Warns of a change to a collection while other code goes over it.
+//! Reports a change to a collection while other code goes over it.
 //!
-//! `for var` counts indices, so it skips or repeats an element that has moved. `retain`, `sort` and assignments such as
+//! A loop that uses the indices of a list, as `for var` does, skips or repeats an element that has moved. `retain`, `sort` and assignments such as
 //! `xs = xs.filter(…)` replace the collection with one that they compute from its old elements, so they lose any change in between.
 
 use std::collections::BTreeSet;
@@ -10,10 +10,13 @@ use pasc_vm::types::Type;
 
 use super::Context;
 use crate::diagnostics::{Diagnostic, codes};
-use crate::flow::changes::{Change, Summaries, changes, ends, may_meet, reaches, summaries_by};
+use crate::flow::changes::{
+    Change, Summaries, changes, ends, may_meet, reaches, summaries, summaries_by,
+};
 use crate::flow::exact::{ExactPath, ExactStep};
-use crate::flow::{ChangeKind, Event, Flow, Graph, Path, Step, Store, Target};
+use crate::flow::{ChangeKind, Event, Flow, Graph, Initial, Path, Step, Store, Target};
 use crate::source::Span;
+use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
 
 /// Code that goes over a collection in a variable.
@@ -30,6 +33,8 @@ struct Traversal {
 enum Kind {
     /// A `for var` loop over a list, with the variable for its index.
     InPlace(LocalId),
+    /// Another loop that uses the indices of a list. It may swap elements, as a sort does.
+    Indexed(LocalId),
     /// The nodes that compute the collection's new value.
     Rebuild(Range<usize>),
 }
@@ -38,7 +43,7 @@ fn traversals(context: &Context<'_>, flow: &Flow<'_>) -> Vec<Traversal> {
     let loops = flow
         .clauses
         .iter()
-        .filter_map(|clause| in_place(flow, clause));
+        .filter_map(|clause| in_place(flow, clause).or_else(|| indexed(context, flow, clause)));
     let rebuilds = flow
         .stores
         .iter()
@@ -73,14 +78,20 @@ pub(super) fn check(context: &mut Context<'_>, flows: &[Flow<'_>]) {
     if roots.is_empty() {
         return;
     }
-    let summaries = summaries_by(context.instances, flows, &roots, changes_and_moves);
+    let with_swaps = summaries_by(context.instances, flows, &roots, changes_and_moves);
+    let without_swaps = summaries(context.instances, flows, &roots);
     for (flow, traversal) in all {
+        let summaries = if traversal.may_swap() {
+            &without_swaps
+        } else {
+            &with_swaps
+        };
         let mut events = traversal
             .nodes(&flow.graph)
             .into_iter()
             .map(|node| &flow.graph.nodes[node].event);
-        if let Some(span) = events.find_map(|event| traversal.disturbance(event, &summaries)) {
-            context.report(traversal.warning(span, context.source.slice(traversal.span)));
+        if let Some(span) = events.find_map(|event| traversal.disturbance(event, summaries)) {
+            context.report(traversal.error(span, context.source.slice(traversal.span)));
         }
     }
 }
@@ -115,6 +126,101 @@ fn in_place(flow: &Flow<'_>, clause: &Clause) -> Option<Traversal> {
     })
 }
 
+/// The list of `for i, x in xs` or `for i in 0..xs.len()`, if the loop finds elements by `i`.
+fn indexed(context: &Context<'_>, flow: &Flow<'_>, clause: &Clause) -> Option<Traversal> {
+    let index = clause.key?;
+    let list = match &clause.source {
+        Source::Values(list) => list,
+        Source::Range(_, end) => measured_list(flow, end)?,
+    };
+    let Some(Type::List { .. }) = context.types().get(list.ty) else {
+        return None;
+    };
+    let path = flow.path_of(list)?;
+    let mut search = IndexUses {
+        index,
+        is_found: false,
+    };
+    walk::block(&mut search, flow.body.finished_block()?);
+    search.is_found.then_some(Traversal {
+        path,
+        exact: flow.exact_of(list)?,
+        span: list.span,
+        kind: Kind::Indexed(index),
+    })
+}
+
+/// The list whose length a number is, give or take a constant.
+fn measured_list<'b>(flow: &Flow<'b>, end: &'b Expr) -> Option<&'b Expr> {
+    match &end.kind {
+        ExprKind::ListLen(list) => Some(list),
+        ExprKind::Arithmetic(Arithmetic::Sub | Arithmetic::Add, left, _) => {
+            measured_list(flow, left)
+        }
+        ExprKind::Local(local) if let Initial::Value(value) = flow.initial.get(local)? => {
+            measured_list(flow, value)
+        }
+        _ => None,
+    }
+}
+
+/// Finds out whether a loop's index names an element, or goes into a call.
+struct IndexUses {
+    index: LocalId,
+    is_found: bool,
+}
+
+impl IndexUses {
+    fn look_at(&mut self, key: &Expr) {
+        match &key.kind {
+            ExprKind::Local(local) => self.is_found |= *local == self.index,
+            ExprKind::Arithmetic(Arithmetic::Add | Arithmetic::Sub, left, right)
+                if matches!(right.kind, ExprKind::Int(_)) =>
+            {
+                self.look_at(left)
+            }
+            _ => {}
+        }
+    }
+
+    fn look_at_arguments(&mut self, arguments: &[Argument]) {
+        for argument in arguments {
+            if let Argument::Value(value) = argument {
+                self.look_at(value);
+            }
+        }
+    }
+}
+
+impl Visitor for IndexUses {
+    fn expr(&mut self, expr: &Expr) {
+        match &expr.kind {
+            ExprKind::Index(_, key) | ExprKind::Take(_, key) => self.look_at(key),
+            ExprKind::Call(_, arguments) => self.look_at_arguments(arguments),
+            _ => {}
+        }
+    }
+
+    fn statement(&mut self, statement: &Statement) {
+        match &statement.kind {
+            StatementKind::Change {
+                change: ListChange::Insert(key, _),
+                ..
+            } => self.look_at(key),
+            StatementKind::Call(_, arguments) => self.look_at_arguments(arguments),
+            _ => {}
+        }
+    }
+
+    fn place(&mut self, place: &Place) {
+        for step in &place.path {
+            if let PathStep::Index { key, .. } = step {
+                self.look_at(key);
+            }
+        }
+    }
+}
+
 /// Like [`changes`], but a swap counts as a removal, because it moves an element.
 fn changes_and_moves(event: &Event, summaries: &Summaries) -> Vec<Change> {
     match event {
@@ -126,10 +232,14 @@ fn changes_and_moves(event: &Event, summaries: &Summaries) -> Vec<Change> {
 }
 
 impl Traversal {
+    fn may_swap(&self) -> bool {
+        matches!(self.kind, Kind::Indexed(_))
+    }
+
     /// The nodes that run while the collection is gone over, in their order.
     fn nodes(&self, graph: &Graph) -> Vec<usize> {
         match &self.kind {
-            Kind::InPlace(index) => graph.before_next_turn(*index),
+            Kind::InPlace(index) | Kind::Indexed(index) => graph.before_next_turn(*index),
             Kind::Rebuild(nodes) => {
                 let is_read = |node: &usize| matches!(&graph.nodes[*node].event, Event::Read(path) if path.root == self.path.root && path.steps == self.path.steps);
                 let after_read = nodes.clone().skip_while(|node| !is_read(node));
@@ -155,7 +265,11 @@ impl Traversal {
             Event::Call(_, places, span) if !places.iter().any(|place| is_other(&place.1)) => *span,
             _ => return None,
         };
-        let made = changes_and_moves(event, summaries);
+        let made = if self.may_swap() {
+            changes(event, summaries)
+        } else {
+            changes_and_moves(event, summaries)
+        };
         made.iter()
             .any(|change| self.is_disturbed_by(change))
             .then_some(span)
@@ -166,7 +280,7 @@ impl Traversal {
         let element = [&steps[..], &[Step::Key(None)]].concat();
         let is_moved = ends(change, *root, &element);
         match self.kind {
-            Kind::InPlace(_) => is_moved,
+            Kind::InPlace(_) | Kind::Indexed(_) => is_moved,
             Kind::Rebuild(_) => {
                 is_moved
                     || change.0.root == *root
@@ -176,9 +290,9 @@ impl Traversal {
         }
     }
 
-    fn warning(&self, span: Span, name: &str) -> Diagnostic {
+    fn error(&self, span: Span, name: &str) -> Diagnostic {
         let (message, label, hint) = match self.kind {
-            Kind::InPlace(_) => (
+            Kind::InPlace(_) | Kind::Indexed(_) => (
                 format!(
                     "this may move the elements of `{name}`, so the loop's next indices name the wrong ones"
                 ),

@@ -1,9 +1,9 @@
-//! Warns of values that nothing uses.
+//! Reports values that nothing uses.
 //!
 //! A call may drop its result if it has an effect.
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Edit, codes};
 use crate::typed::annotated::{AnnotatedBody, Dropped, Note};
 use crate::typed::behaviour::Actions;
 use crate::typed::walk;
@@ -57,5 +57,10 @@ fn check_value(context: &mut Context<'_>, dropped: &Dropped, functions: &[Functi
             "assign it, or ignore it with `let _ = …`",
         )
     };
-    context.report(Diagnostic::new(&codes::DROPPED_VALUE, *span, message).hint(hint));
+    let edit = Edit::Confirm(vec![(span.before(), "let _ = ".to_owned())]);
+    context.report(
+        Diagnostic::new(&codes::DROPPED_VALUE, *span, message)
+            .hint(hint)
+            .confirmed_by(edit),
+    );
 }

@@ -1,4 +1,4 @@
-//! Warns of a range between constants that holds nothing.
+//! Reports a range between constants that holds nothing.
 
 use super::Context;
 use crate::diagnostics::{Diagnostic, codes};

@@ -1,11 +1,12 @@
-//! Warns of a `Date` that is built from its fields, and may not exist. The fields are plain numbers, so 31 + 1 is not the next month.
+//! Reports code that builds a `Date` that does not exist, or that counts on being able to.
 //!
-//! A body that compares the field, or calls `date.is_valid`, is taken to handle the end of the month or year itself.
+//! Building such a date is a runtime error. This finds what can be told earlier: impossible constants, adding to a month or day
+//! without looking at it first, testing a date after building it, and changing its fields one at a time.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Edit, codes};
 use crate::source::Span;
 use crate::typed::annotated::{AnnotatedBody, Code, Note};
 use crate::typed::constant::{constant_int, date_exists};
@@ -25,7 +26,7 @@ pub(super) fn check(context: &mut Context<'_>, body: &AnnotatedBody) {
         && context.names.date.is_some()
         && !body.is_observer
     {
-        check_moved_fields(context, block);
+        check_code(context, body, block);
     }
 }
 
@@ -38,32 +39,72 @@ fn check_literal(context: &mut Context<'_>, fields: &[Expr], span: Span) {
     let date = [(year, 2000), (month, 1), (day, 1)];
     if !date_exists(date.map(|(field, other)| constant_int(field).unwrap_or(other))) {
         let hint = "correct it, or compute it with `date.add_days(d, n)` or `date.add_months(d, n)`; for a missing date, use an `option<Date>`";
-        let warning = Diagnostic::new(&codes::INVALID_DATE, span, "this date does not exist");
-        context.report(warning.hint(hint));
+        report_literal(context, span, "this date does not exist", hint);
     }
 }
 
-fn check_moved_fields(context: &mut Context<'_>, body: &Block) {
+fn report_literal(context: &mut Context<'_>, span: Span, message: &str, hint: &str) {
+    let edit = Edit::Confirm(vec![(span.after(), ".unchecked()".to_owned())]);
+    context.report(
+        Diagnostic::new(&codes::INVALID_DATE, span, message)
+            .hint(hint)
+            .confirmed_by(edit),
+    );
+}
+
+fn check_code(context: &mut Context<'_>, body: &AnnotatedBody, block: &Block) {
+    let literals = body.notes.iter().filter_map(|note| match note {
+        Note::Date(fields, span) if fields.iter().any(|it| constant_int(it).is_none()) => {
+            Some(*span)
+        }
+        _ => None,
+    });
     let mut search = Search {
         context,
+        literals: literals.collect(),
         locals: BTreeMap::new(),
+        compared: BTreeSet::new(),
         moved: Vec::new(),
-        checked: BTreeSet::new(),
+        changed: BTreeSet::new(),
+        harmless: BTreeSet::new(),
+        validates: false,
     };
-    walk::block(&mut search, body);
-    let Search { moved, checked, .. } = search;
-    for (field, span) in moved
-        .into_iter()
-        .filter(|(field, _)| !checked.contains(field))
-    {
+    walk::block(&mut search, block);
+    let Search {
+        literals,
+        moved,
+        changed,
+        harmless,
+        validates,
+        ..
+    } = search;
+    for (field, span) in moved {
         let (example, function) = if field == DAY {
             ("32 January", "add_days")
         } else {
             ("31 February", "add_months")
         };
         let message = format!("this can give a date that does not exist, such as {example}");
-        let hint = format!("to move a date, write `date.{function}(d, n)`");
-        context.report(Diagnostic::new(&codes::INVALID_DATE, span, message).hint(hint));
+        report_literal(
+            context,
+            span,
+            &message,
+            &format!("to move a date, write `date.{function}(d, n)`"),
+        );
+    }
+    for span in literals.into_iter().filter(|_| validates) {
+        let message = "this fails if the date does not exist, so `is_valid` would come too late";
+        report_literal(
+            context,
+            span,
+            message,
+            "to test the date yourself, add `.unchecked()` to it",
+        );
+    }
+    for span in changed.difference(&harmless) {
+        let message = "changing one field can give a date that does not exist";
+        let hint = "use `date.add_days(d, n)` or `date.add_months(d, n)`, or assign a whole date: `d = Date { ..d, month: 2, day: 1 }`";
+        context.report(Diagnostic::new(&codes::INVALID_DATE, *span, message).hint(hint));
     }
 }
 
@@ -77,10 +118,19 @@ struct Part {
 
 struct Search<'c> {
     context: &'c Context<'c>,
+    /// The literals that are checked at run time.
+    literals: BTreeSet<Span>,
     locals: BTreeMap<LocalId, Part>,
-    /// The moved fields that are stored in a date.
+    /// The fields that the code has looked at so far.
+    compared: BTreeSet<usize>,
+    /// The literals that get a moved field.
     moved: Vec<(usize, Span)>,
-    checked: BTreeSet<usize>,
+    /// The fields that are changed in place.
+    changed: BTreeSet<Span>,
+    /// Those of them that get a value which fits every date.
+    harmless: BTreeSet<Span>,
+    /// Whether the code calls `is_valid` on a date that it may have built.
+    validates: bool,
 }
 
 impl Search<'_> {
@@ -107,21 +157,11 @@ impl Search<'_> {
         })
     }
 
-    fn store(&mut self, field: usize, value: &Expr) {
-        if self
-            .part(value)
-            .is_some_and(|part| part.is_moved && part.field == field)
-        {
-            self.moved.push((field, value.span));
-        }
-    }
-
     fn date_field(&self, place: &Place) -> Option<usize> {
         match place.path.last()? {
-            PathStep::Field {
-                record,
-                index: field @ (MONTH | DAY),
-            } if self.context.names.is_date(*record) => Some(*field),
+            PathStep::Field { record, index } if self.context.names.is_date(*record) => {
+                Some(*index)
+            }
             _ => None,
         }
     }
@@ -135,18 +175,29 @@ fn is_remainder(value: &Expr) -> bool {
 impl Visitor for Search<'_> {
     fn expr(&mut self, expr: &Expr) {
         match &expr.kind {
-            ExprKind::Record(fields) if self.context.names.is_date(expr.ty) => {
+            ExprKind::Record(fields) if self.literals.contains(&expr.span) => {
                 for (field, value) in fields.iter().enumerate() {
-                    self.store(field, value);
+                    let is_moved = self
+                        .part(value)
+                        .is_some_and(|part| part.is_moved && part.field == field);
+                    if is_moved && !self.compared.contains(&field) {
+                        self.moved.push((field, expr.span));
+                    }
                 }
             }
             ExprKind::Compare(_, left, right) => {
                 let parts = [self.part(left), self.part(right)];
-                self.checked
+                self.compared
                     .extend(parts.iter().flatten().map(|part| part.field));
             }
-            _ if self.context.date_call(expr) == Some("is_valid") => {
-                self.checked.extend([MONTH, DAY])
+            ExprKind::Call(_, arguments) if self.context.date_call(expr) == Some("is_valid") => {
+                self.validates |= !matches!(
+                    &arguments[..],
+                    [Argument::Value(Expr {
+                        kind: ExprKind::Field(..) | ExprKind::Record(_),
+                        ..
+                    })]
+                );
             }
             _ => {}
         }
@@ -157,19 +208,21 @@ impl Visitor for Search<'_> {
             StatementKind::Let { local, value } if let Some(part) = self.part(value) => {
                 self.locals.insert(*local, part);
             }
-            StatementKind::Assign { place, value } if let Some(field) = self.date_field(place) => {
-                self.store(field, value)
-            }
-            StatementKind::Update {
-                place,
-                operator: Arithmetic::Add | Arithmetic::Sub,
-                value,
-            } if !is_remainder(value)
-                && let Some(field) = self.date_field(place) =>
-            {
-                self.moved.push((field, statement.span));
+            StatementKind::Assign { place, value } => {
+                if let (Some(DAY), Some(1..=28))
+                | (Some(MONTH), Some(1 | 3 | 5 | 7 | 8 | 10 | 12)) =
+                    (self.date_field(place), constant_int(value))
+                {
+                    self.harmless.insert(place.span);
+                }
             }
             _ => {}
+        }
+    }
+
+    fn place(&mut self, place: &Place) {
+        if self.date_field(place).is_some() {
+            self.changed.insert(place.span);
         }
     }
 }

@@ -1,13 +1,13 @@
-//! Warns of a change to a copy that nothing reads afterwards, which was probably meant for the original.
+//! Reports a change to a copy that nothing reads afterwards, which was probably meant for the original.
 //!
 //! A change is lost if no path of control leads from it to a read of the part that it changed. Further changes, such as
-//! `+=` or `push`, do not count as reads. The graph has more paths than the code can take, so the warning is never wrong.
+//! `+=` or `push`, do not count as reads. The graph has more paths than the code can take, so the error is never wrong.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Context;
 use super::origin::{Name, Origin, Variable, variables};
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Edit, codes};
 use crate::flow::changes::overlap;
 use crate::flow::{ChangeKind, Event, Flow, Graph, Path, Step, Target};
 use crate::resolve::{DECIMAL, PRELUDE};
@@ -274,7 +274,8 @@ fn report_lost(
         context.report(
             Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
                 .label(target.span, "nothing reads this change")
-                .hint(hint),
+                .hint(hint)
+                .confirmed_by(Edit::calling(".copy()", variable.value, context.source)),
         );
     }
 }

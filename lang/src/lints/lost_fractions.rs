@@ -1,270 +1,369 @@
-//! Warns of a quotient of whole numbers or durations that becomes a `Decimal` or a `float`, as in `percent / 100 * net`. It has lost its fraction by then.
+//! Reports a `/` on whole numbers or durations whose result is then multiplied, or becomes a `Decimal` or a `float`, as in
+//! `worked / 1h * rate`. It has lost its fraction by then. `div` says that this is meant.
 //!
-//! The search follows the `int` back through arithmetic, variables and constants. A declared type says that a whole number is meant.
+//! The search follows the `int` back through sums, variables, fields, collections and calls. It ignores the order of statements.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use pasc_vm::types::{Type, TypeId};
+
 use super::{Context, DAY_US};
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Edit, codes};
 use crate::source::Span;
-use crate::typed::annotated::{AnnotatedBody, LocalName, Note, Target};
+use crate::typed::annotated::{AnnotatedBody, Note, Target};
 use crate::typed::constant::constant_int;
-use crate::typed::term::Term;
 use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
 
-/// Counting seconds, or smaller units, is how a duration becomes a number.
-const SECOND_US: i64 = 1_000_000;
+/// The functions of the prelude that return one of their arguments, or a part of one.
+const PASSING: [&str; 14] = [
+    "lesser",
+    "larger",
+    "clamped",
+    "int_abs",
+    "least",
+    "greatest",
+    "value_copy",
+    "option_get_or",
+    "list_first",
+    "list_last",
+    "list_min",
+    "list_max",
+    "map_values",
+    "ordered_map_values",
+];
 
-/// A division that drops a fraction.
-#[derive(Clone, Copy, Debug)]
+/// Where a value can come from. A collection, tuple or option counts as one with its parts.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Origin {
+    Quotient(Quotient),
+    /// A variable of the body with this index.
+    Local(usize, LocalId),
+    State(StateId),
+    Constant(usize),
+    Field(TypeId, usize),
+    /// These two have the index of a declared function.
+    Parameter(usize, usize),
+    Result(usize),
+}
+
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Quotient {
     span: Span,
+    /// The code between the operands; `None` for `/=`.
+    between: Option<Span>,
     is_of_durations: bool,
 }
 
-/// What an `int` is computed from.
-#[derive(Default, Debug)]
-struct Sources {
-    quotients: Vec<Quotient>,
-    locals: Vec<LocalId>,
+/// An `int` whose fraction would matter.
+struct Use {
+    span: Span,
+    target: Target,
+    origins: Vec<Origin>,
 }
 
-/// Visits the bodies in the order in which they were typed, so that a constant comes before its uses.
 pub(super) fn check(context: &mut Context<'_>) {
-    let mut search = Search {
-        context,
-        whole_days: BTreeSet::new(),
-        constants: BTreeMap::new(),
-        reported: BTreeSet::new(),
-    };
-    for body in &search.context.program.bodies {
-        search.context.enter(body);
-        search.body(body);
+    let mut inputs = BTreeMap::new();
+    let mut uses = Vec::new();
+    for (index, body) in context
+        .program
+        .bodies
+        .iter()
+        .enumerate()
+        .filter(|(_, body)| !body.is_library)
+    {
+        context.enter(body);
+        let mut tracer = Tracer {
+            context,
+            body: index,
+            function: None,
+            signs: BTreeMap::new(),
+            whole_days: BTreeSet::new(),
+            inputs: &mut inputs,
+        };
+        for error in tracer.trace(body, &mut uses) {
+            context.report(error);
+        }
+    }
+    let mut seen = BTreeSet::new();
+    for Use {
+        span,
+        target,
+        mut origins,
+    } in uses
+    {
+        while let Some(origin) = origins.pop() {
+            match origin {
+                _ if !seen.insert(origin) => {}
+                Origin::Quotient(quotient) => {
+                    context.report(error(context, quotient, span, target))
+                }
+                _ => origins.extend(inputs.get(&origin).into_iter().flatten()),
+            }
+        }
     }
 }
 
-struct Search<'s, 'c> {
-    context: &'s mut Context<'c>,
-    /// The variables of the current body that hold a duration of whole days.
+fn error(context: &Context<'_>, quotient: Quotient, used: Span, target: Target) -> Diagnostic {
+    let (change, of_ints) = match target {
+        Target::Product => (
+            "is multiplied",
+            "multiply first, as in `net * percent / 100`",
+        ),
+        Target::Float => (
+            "becomes a `float`",
+            "convert first, as in `done.to_float() / total.to_float()`",
+        ),
+        Target::Decimal => (
+            "becomes a `Decimal`",
+            "convert first, as in `percent.to_decimal() / 100`",
+        ),
+        Target::Places => (
+            "is printed with places",
+            "convert first, as in `done.to_decimal() / total`",
+        ),
+    };
+    let exact = match target {
+        _ if !quotient.is_of_durations => of_ints,
+        Target::Float => {
+            "count seconds and divide last, as in `(worked div 1s).to_float() / 3600` for hours"
+        }
+        _ => "count seconds and divide last, as in `rate * (worked div 1s) / 3600` for hours",
+    };
+    let message = format!("this quotient loses its fraction before it {change}");
+    let mut error = Diagnostic::new(&codes::LOST_FRACTION, quotient.span, message).hint(format!(
+        "{exact}; to drop the fraction, write `div` instead of `/`"
+    ));
+    if !used.contains(quotient.span) {
+        error = error.label(used, format!("it {change} here"));
+    }
+    error.confirmed_by(
+        quotient
+            .between
+            .and_then(|between| to_div(context, between)),
+    )
+}
+
+fn to_div(context: &Context<'_>, between: Span) -> Option<Edit> {
+    let (before, after) = context.source.slice(between).split_once('/')?;
+    let left = if before.ends_with(' ') { "" } else { " " };
+    let right = if after.starts_with(' ') { "" } else { " " };
+    let at = between.start as usize + before.len();
+    Some(Edit::Confirm(vec![(
+        Span::new(at, at + 1),
+        format!("{left}div{right}"),
+    )]))
+}
+
+/// Collects what the values in one body are computed from.
+struct Tracer<'t, 'c> {
+    context: &'t Context<'c>,
+    body: usize,
+    /// The declared function whose body it is.
+    function: Option<usize>,
+    /// The code between the operands of each written `/`, by the span of its divisor.
+    signs: BTreeMap<Span, Span>,
+    /// The variables that hold a duration of whole days.
     whole_days: BTreeSet<LocalId>,
-    /// The constants that come from a quotient, by their index.
-    constants: BTreeMap<usize, Vec<Quotient>>,
-    reported: BTreeSet<Span>,
+    inputs: &'t mut BTreeMap<Origin, Vec<Origin>>,
 }
 
-/// An `int` that is converted, with the variables that it is computed from.
-struct Conversion {
-    span: Span,
-    target: Target,
-    locals: Vec<LocalId>,
-}
-
-impl Search<'_, '_> {
-    fn body(&mut self, body: &AnnotatedBody) {
-        self.whole_days.clear();
-        let mut conversions = Vec::new();
+impl Tracer<'_, '_> {
+    /// Returns the errors for quotients of literals such as `19 / 100`. Nobody writes 0 that way.
+    fn trace(&mut self, body: &AnnotatedBody, uses: &mut Vec<Use>) -> Vec<Diagnostic> {
+        let mut zeros = Vec::new();
         for note in &body.notes {
             match note {
-                Note::Conversion(value, target) => conversions.push(self.convert(value, *target)),
-                // In `decimal.of(cents / 3, 2)`, the quotient has all the places that are asked for.
-                Note::DecimalOf { units, places }
-                    if constant_int(places) == Some(0)
-                        || matches!(units.kind, ExprKind::Arithmetic(Arithmetic::Mul, ..)) =>
-                {
-                    conversions.push(self.convert(units, Target::Decimal));
-                }
+                Note::Quotient { divisor, between } => _ = self.signs.insert(*divisor, *between),
                 Note::Duration(local, value) if self.is_multiple(value, DAY_US) => {
-                    self.whole_days.insert(*local);
+                    _ = self.whole_days.insert(*local)
                 }
-                Note::Constant(index, value) => {
-                    let quotients = self.sources(value).quotients;
-                    self.constants.insert(*index, quotients);
+                Note::Constant(index, value) => self.feed(Origin::Constant(*index), value),
+                Note::LiteralQuotient(value) => zeros.extend(self.zero(value)),
+                Note::Conversion(value, target) if !body.is_observer => {
+                    let mut origins = Vec::new();
+                    self.add_origins(value, &mut origins);
+                    uses.push(Use {
+                        span: value.span,
+                        target: *target,
+                        origins,
+                    });
                 }
-                Note::Quotient {
-                    dividend,
-                    divisor,
-                    span,
-                } => self.warn_of_zero(dividend, divisor, *span),
                 _ => {}
             }
         }
-        conversions.retain(|conversion| !conversion.locals.is_empty());
-        if let Some(block) = body.finished_block()
-            && !conversions.is_empty()
+        if let Some(instance) = body
+            .function
+            .and_then(|it| self.context.instances.get(it.0))
         {
-            self.follow_variables(block, &body.locals, conversions);
+            self.function = Some(instance.declared);
+            for index in 0..instance
+                .signature
+                .as_ref()
+                .map_or(0, |it| it.parameters.len())
+            {
+                let local = Origin::Local(self.body, LocalId(index));
+                self.inputs
+                    .entry(local)
+                    .or_default()
+                    .push(Origin::Parameter(instance.declared, index));
+            }
         }
+        if let Some(block) = body.finished_block() {
+            walk::block(self, block);
+            block.value.iter().for_each(|value| self.feed_result(value));
+        }
+        zeros
     }
 
-    /// Reports the quotients in a converted value itself.
-    fn convert(&mut self, value: &Expr, target: Target) -> Conversion {
-        let Sources { quotients, locals } = self.sources(value);
-        let span = value.span;
-        self.warn_of_quotients(&quotients, span, target);
-        Conversion {
-            span,
-            target,
-            locals,
-        }
-    }
-
-    /// Reports a quotient of literals such as `19 / 100`. Nobody writes 0 that way.
-    fn warn_of_zero(&mut self, dividend: &Expr, divisor: &Expr, span: Span) {
-        if let (Some(dividend), Some(divisor)) = (constant_int(dividend), constant_int(divisor))
-            && dividend != 0
-            && dividend.checked_div(divisor) == Some(0)
-        {
-            let message = "this quotient loses its fraction, so it is 0";
-            let hint =
-                "declare the type as `Decimal` or `float`, as in `const rate: Decimal = 19 / 100`";
-            self.reported.insert(span);
-            self.context
-                .report(Diagnostic::new(&codes::LOST_FRACTION, span, message).hint(hint));
-        }
-    }
-
-    /// Follows the variables that a body has converted to the values that it gives them.
-    fn follow_variables(
-        &mut self,
-        block: &Block,
-        names: &[LocalName],
-        conversions: Vec<Conversion>,
-    ) {
-        let mut assignments = Assignments {
-            search: self,
-            values: BTreeMap::new(),
+    fn zero(&self, value: &Expr) -> Option<Diagnostic> {
+        let ExprKind::Arithmetic(_, dividend, divisor) = &value.kind else {
+            return None;
         };
-        walk::block(&mut assignments, block);
-        let values = assignments.values;
-        for Conversion {
-            span,
-            target,
-            mut locals,
-        } in conversions
-        {
-            let mut seen = BTreeSet::new();
-            while let Some(local) = locals.pop() {
-                if seen.insert(local)
-                    && !self.has_declared_type(names[local.0].span)
-                    && let Some(sources) = values.get(&local)
-                {
-                    self.warn_of_quotients(&sources.quotients, span, target);
-                    locals.extend(&sources.locals);
-                }
-            }
-        }
-    }
-
-    fn has_declared_type(&self, name: Span) -> bool {
-        let rest = self.context.source.text.get(name.end as usize..);
-        rest.is_some_and(|rest| rest.trim_start().starts_with(':'))
-    }
-
-    fn warn_of_quotients(&mut self, quotients: &[Quotient], converted: Span, target: Target) {
-        let (change, of_ints, of_durations) = match target {
-            Target::Decimal => (
-                "becomes a `Decimal`",
-                "percent.to_decimal() / 100",
-                "(time / 1s).to_decimal() / 3600",
-            ),
-            Target::Float => (
-                "becomes a `float`",
-                "done.to_float() / total.to_float()",
-                "(time / 1s).to_float() / 3600",
-            ),
-            Target::Places => (
-                "is printed with places",
-                "done.to_decimal() / total",
-                "(time / 1s).to_decimal() / 3600",
-            ),
-        };
-        for quotient in quotients {
-            let span = quotient.span;
-            if !self.reported.insert(span) {
-                continue;
-            }
-            let exact = if quotient.is_of_durations {
-                format!("count seconds and convert them, as in `{of_durations}` for hours")
-            } else {
-                format!("convert before you divide, as in `{of_ints}`")
-            };
-            let message = format!("this quotient loses its fraction before it {change}");
-            let mut warning = Diagnostic::new(&codes::LOST_FRACTION, span, message).hint(format!(
-                "{exact}; if you mean the whole number, declare its type: `let whole: int = …`"
-            ));
-            if span.start < converted.start || converted.end < span.end {
-                warning = warning.label(converted, format!("it {change} here"));
-            }
-            self.context.report(warning);
-        }
-    }
-
-    fn sources(&self, value: &Expr) -> Sources {
-        let mut sources = Sources::default();
-        self.add_sources(value, &mut sources);
-        sources
-    }
-
-    fn add_sources(&self, value: &Expr, out: &mut Sources) {
-        if value.ty != self.context.names.basic.int {
-            return;
-        }
-        match &value.kind {
-            ExprKind::Local(local) => out.locals.push(*local),
-            ExprKind::Int(_) => {
-                let module = &self.context.files.part_at(value.span).module;
-                let constant = self
-                    .context
-                    .names
-                    .constant_named(module, self.context.source.slice(value.span));
-                let known = constant.and_then(|it| self.constants.get(&it));
-                out.quotients.extend(known.into_iter().flatten());
-            }
-            ExprKind::Arithmetic(Arithmetic::Div, left, right) => {
-                out.quotients.extend(self.quotient(left, right, value.span));
-            }
-            ExprKind::Arithmetic(Arithmetic::Add, left, right)
-                if rounds_up(left, right) || rounds_up(right, left) => {}
-            // `n / 5 * 5` rounds on purpose.
-            ExprKind::Arithmetic(Arithmetic::Mul, left, right)
-                if let ExprKind::Arithmetic(Arithmetic::Div, _, divisor) = &left.kind
-                    && is_same(divisor, right) => {}
-            ExprKind::Arithmetic(
-                Arithmetic::Add | Arithmetic::Sub | Arithmetic::Mul,
-                left,
-                right,
-            ) => {
-                self.add_sources(left, out);
-                self.add_sources(right, out);
-            }
-            ExprKind::Negate(operand) | ExprKind::Sum { body: operand, .. } => {
-                self.add_sources(operand, out)
-            }
-            _ => {
-                for choice in self.choices(value) {
-                    self.add_sources(choice, out);
-                }
-            }
-        }
-    }
-
-    /// The division of an `int` or a duration, unless it is exact or rounds on purpose.
-    fn quotient(&self, dividend: &Expr, divisor: &Expr, span: Span) -> Option<Quotient> {
-        let is_of_durations = divisor.ty == self.context.names.basic.duration;
-        let is_harmless = constant_int(divisor).is_some_and(|divisor| {
-            let counts_seconds = is_of_durations
-                && constant_int(dividend).is_none()
-                && (1..=SECOND_US).contains(&divisor);
-            divisor == 1 || counts_seconds || self.is_multiple(dividend, divisor)
-        });
-        if is_harmless || rounds(dividend, divisor) {
+        if constant_int(value)? != 0 || constant_int(dividend)? == 0 {
             return None;
         }
-        Some(Quotient {
-            span,
-            is_of_durations,
+        let message = "this quotient loses its fraction, so it is 0";
+        let hint =
+            "declare the type as `Decimal` or `float`, as in `const rate: Decimal = 19 / 100`";
+        let edit = self
+            .signs
+            .get(&divisor.span)
+            .and_then(|between| to_div(self.context, *between));
+        Some(
+            Diagnostic::new(&codes::LOST_FRACTION, value.span, message)
+                .hint(hint)
+                .confirmed_by(edit),
+        )
+    }
+
+    fn feed(&mut self, holder: Origin, value: &Expr) {
+        let mut origins = Vec::new();
+        self.add_origins(value, &mut origins);
+        if !origins.is_empty() {
+            self.inputs.entry(holder).or_default().extend(origins);
+        }
+    }
+
+    fn feed_result(&mut self, value: &Expr) {
+        if let Some(function) = self.function {
+            self.feed(Origin::Result(function), value);
+        }
+    }
+
+    fn feed_parameters(&mut self, function: FunctionId, arguments: &[Argument]) {
+        let declared = self.context.instances[function.0].declared;
+        for (index, argument) in arguments.iter().enumerate() {
+            match argument {
+                Argument::Value(value) => self.feed(Origin::Parameter(declared, index), value),
+                Argument::Place(place) => {
+                    self.feed(Origin::Parameter(declared, index), &place.value())
+                }
+            }
+        }
+    }
+
+    fn feed_variables(&mut self, arms: &[Arm]) {
+        for (local, value) in arms
+            .iter()
+            .flat_map(|arm| &arm.conditions)
+            .flat_map(|it| &it.bound)
+        {
+            self.feed(Origin::Local(self.body, *local), value);
+        }
+    }
+
+    fn feed_element(&mut self, clause: &Clause) {
+        if let (Some(local), Source::Values(values)) = (clause.value, &clause.source) {
+            self.feed(Origin::Local(self.body, local), values);
+        }
+    }
+
+    fn is_record(&self, ty: TypeId) -> bool {
+        matches!(self.context.types().get(ty), Some(Type::Record { .. }))
+    }
+
+    /// The innermost field or the variable that holds a place.
+    fn holder(&self, place: &Place) -> Origin {
+        let field = place.path.iter().rev().find_map(|step| match *step {
+            PathStep::Field { record, index } if self.is_record(record) => {
+                Some(Origin::Field(record, index))
+            }
+            _ => None,
+        });
+        field.unwrap_or(match place.root {
+            Root::Local(local) => Origin::Local(self.body, local),
+            Root::State(state) => Origin::State(state),
         })
+    }
+
+    fn add_origins(&self, value: &Expr, out: &mut Vec<Origin>) {
+        use ExprKind as E;
+        let names = self.context.names;
+        if value.ty == names.basic.duration || self.is_record(value.ty) {
+            return;
+        }
+        let parts: Vec<&Expr> = match &value.kind {
+            E::Local(local) => return out.push(Origin::Local(self.body, *local)),
+            E::State(state) => return out.push(Origin::State(*state)),
+            // The fields of all dates, or of all decimals, have nothing to do with each other.
+            E::Field(base, _) if names.is_date(base.ty) || names.decimal == Some(base.ty) => return,
+            E::Field(base, index) if self.is_record(base.ty) => {
+                return out.push(Origin::Field(base.ty, *index));
+            }
+            E::Int(_) => {
+                let module = &self.context.files.part_at(value.span).module;
+                let constant = names.constant_named(module, self.context.source.slice(value.span));
+                return out.extend(constant.map(Origin::Constant));
+            }
+            E::Arithmetic(Arithmetic::Div, left, right) => {
+                let between = self.signs.get(&right.span).copied();
+                return out.extend(
+                    between.and_then(|it| self.quotient(left, right, value.span, Some(it))),
+                );
+            }
+            E::Call(function, _) if !self.context.function_name_of(*function).1 => {
+                return out.push(Origin::Result(self.context.instances[function.0].declared));
+            }
+            E::Arithmetic(
+                Arithmetic::Add | Arithmetic::Sub | Arithmetic::JoinLists(_),
+                left,
+                right,
+            )
+            | E::GetOr(left, _, right) => vec![left, right],
+            E::Field(part, _)
+            | E::Index(part, _)
+            | E::Get(part, _)
+            | E::Negate(part)
+            | E::Sorted(part) => vec![part],
+            E::Sum { body: part, .. }
+            | E::ListComprehension { item: part, .. }
+            | E::MapComprehension { value: part, .. } => vec![part],
+            E::Record(items) | E::List(items) => items.iter().collect(),
+            _ => self.choices(value),
+        };
+        parts
+            .into_iter()
+            .for_each(|part| self.add_origins(part, out));
+    }
+
+    /// A division, unless it is exact.
+    fn quotient(
+        &self,
+        dividend: &Expr,
+        divisor: &Expr,
+        span: Span,
+        between: Option<Span>,
+    ) -> Option<Origin> {
+        if constant_int(divisor).is_some_and(|unit| unit == 1 || self.is_multiple(dividend, unit)) {
+            return None;
+        }
+        let is_of_durations = divisor.ty == self.context.names.basic.duration;
+        Some(Origin::Quotient(Quotient {
+            span,
+            between,
+            is_of_durations,
+        }))
     }
 
     /// Whether an `int` or a duration is certain to be a multiple of a constant.
@@ -300,8 +399,8 @@ impl Search<'_, '_> {
                 blocks.filter_map(|block| block.value.as_deref()).collect()
             }
             ExprKind::Call(function, arguments)
-                if let ("lesser" | "larger" | "clamped" | "int_abs", true) =
-                    self.context.function_name_of(*function) =>
+                if let (name, true) = self.context.function_name_of(*function)
+                    && PASSING.contains(&name) =>
             {
                 let values = arguments.iter().filter_map(|argument| match argument {
                     Argument::Value(value) => Some(value),
@@ -314,61 +413,53 @@ impl Search<'_, '_> {
     }
 }
 
-/// Whether a sum rounds up, as in `(n - 1) / 12 + 1`.
-fn rounds_up(quotient: &Expr, added: &Expr) -> bool {
-    let ExprKind::Arithmetic(Arithmetic::Div, dividend, _) = &quotient.kind else {
-        return false;
-    };
-    constant_int(added) == Some(1)
-        && matches!(&dividend.kind, ExprKind::Arithmetic(Arithmetic::Sub, _, less) if constant_int(less) == Some(1))
-}
-
-/// Whether a division rounds up or to the nearest number, as in `(n + 59) / 60`, `(n + 30) / 60` and `(n + size - 1) / size`.
-fn rounds(dividend: &Expr, divisor: &Expr) -> bool {
-    match &dividend.kind {
-        ExprKind::Arithmetic(Arithmetic::Sub, sum, less) if constant_int(less).is_some() => {
-            matches!(&sum.kind, ExprKind::Arithmetic(Arithmetic::Add, _, added) if is_same(added, divisor))
-        }
-        ExprKind::Arithmetic(Arithmetic::Add, _, added) => {
-            let constants = constant_int(added).zip(constant_int(divisor));
-            constants.is_some_and(|(added, divisor)| added < divisor && added >= divisor / 2)
-        }
-        _ => false,
-    }
-}
-
-fn is_same(one: &Expr, other: &Expr) -> bool {
-    Term::of(one).is_some_and(|term| Some(term) == Term::of(other))
-}
-
-/// Collects what each `int` variable is computed from.
-struct Assignments<'s, 'c> {
-    search: &'s Search<'s, 'c>,
-    values: BTreeMap<LocalId, Sources>,
-}
-
-impl Visitor for Assignments<'_, '_> {
+impl Visitor for Tracer<'_, '_> {
     fn statement(&mut self, statement: &Statement) {
-        let (local, value) = match &statement.kind {
-            StatementKind::Let { local, value } => (*local, value),
-            StatementKind::Assign { place, value } | StatementKind::Update { place, value, .. }
-                if let (Root::Local(local), []) = (place.root, &place.path[..]) =>
-            {
-                (local, value)
+        use StatementKind::*;
+        match &statement.kind {
+            Let { local, value } => self.feed(Origin::Local(self.body, *local), value),
+            Update {
+                place,
+                operator: Arithmetic::Div,
+                value,
+            } if place.ty == self.context.names.basic.int => {
+                let quotient = self.quotient(&place.value(), value, statement.span, None);
+                let holder = self.holder(place);
+                self.inputs.entry(holder).or_default().extend(quotient);
             }
-            _ => return,
-        };
-        let sources = self.values.entry(local).or_default();
-        self.search.add_sources(value, sources);
-        if let StatementKind::Update {
-            operator: Arithmetic::Div,
-            place,
-            ..
-        } = &statement.kind
-        {
-            let old = Expr::local(local, place.ty, place.span);
-            let quotient = self.search.quotient(&old, value, statement.span);
-            sources.quotients.extend(quotient);
+            Assign { place, value }
+            | Put { place, value }
+            | Update {
+                place,
+                value,
+                operator: Arithmetic::Add | Arithmetic::Sub | Arithmetic::JoinLists(_),
+            }
+            | Change {
+                place,
+                change: ListChange::Push(value) | ListChange::Insert(_, value),
+            } => self.feed(self.holder(place), value),
+            Return(Some(value)) => self.feed_result(value),
+            Call(function, arguments) => self.feed_parameters(*function, arguments),
+            If { arms, .. } => self.feed_variables(arms),
+            For { clause, .. } => self.feed_element(clause),
+            _ => {}
+        }
+    }
+
+    fn expr(&mut self, expr: &Expr) {
+        use ExprKind::*;
+        match &expr.kind {
+            Record(fields) if self.is_record(expr.ty) => {
+                for (index, field) in fields.iter().enumerate() {
+                    self.feed(Origin::Field(expr.ty, index), field);
+                }
+            }
+            Call(function, arguments) => self.feed_parameters(*function, arguments),
+            If { arms, .. } => self.feed_variables(arms),
+            Sum { clause, .. }
+            | ListComprehension { clause, .. }
+            | MapComprehension { clause, .. } => self.feed_element(clause),
+            _ => {}
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Warns of letters that may never reach their reliable mailbox.
+//! Reports letters that may never reach their reliable mailbox.
 //!
 //! A handler's first message to its caller is the answer to the call. So if the owner of a mailbox makes the call, a letter that the
 //! handler sends before its reply leaves as that answer, and is not stored.

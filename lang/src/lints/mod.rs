@@ -12,16 +12,19 @@ mod disturbed_traversals;
 mod dropped_values;
 mod empty_ranges;
 mod false_guards;
+mod inserted_counts;
 mod invalid_dates;
 mod lost_changes;
 mod lost_fractions;
 mod lost_letters;
 mod origin;
+mod outdated_reads;
 mod repeated_keys;
 mod replaced_parts;
 mod shifted_elements;
 mod stale_copies;
 mod unstored_changes;
+mod untyped_fractions;
 mod unused_declarations;
 mod unused_variables;
 
@@ -31,7 +34,7 @@ use pasc_vm::types::TypeTable;
 
 use crate::diagnostics::Diagnostic;
 use crate::flow::Flow;
-use crate::flow::changes::WatchedParts;
+use crate::flow::changes::RunTimeChecks;
 use crate::resolve::{DATE, Files, Names, PRELUDE};
 use crate::source::SourceFile;
 use crate::typed::annotated::{Annotated, AnnotatedBody, Instance};
@@ -40,7 +43,7 @@ use crate::typed::{Expr, ExprKind, FunctionId, Module, ParamId};
 const DAY_US: i64 = 86_400_000_000;
 
 /// Runs the lints that also work on a program with errors. Of two diagnostics with the same code and span, the first is shown.
-pub(crate) fn check(program: &Annotated, names: &mut Names<'_>, files: &Files) -> WatchedParts {
+pub(crate) fn check(program: &Annotated, names: &mut Names<'_>, files: &Files) -> RunTimeChecks {
     let mut context = Context::new(program, names, files);
     for body in program.bodies.iter().filter(|body| !body.is_library) {
         context.enter(body);
@@ -50,19 +53,22 @@ pub(crate) fn check(program: &Annotated, names: &mut Names<'_>, files: &Files) -
         false_guards::check(&mut context, body);
         invalid_dates::check(&mut context, body);
         repeated_keys::check(&mut context, body);
-        shifted_elements::check(&mut context, body);
+        untyped_fractions::check(&mut context, body);
         unused_variables::check(&mut context, body);
     }
     lost_fractions::check(&mut context);
 
+    inserted_counts::check(&mut context);
     context.instances = &program.instances;
+    shifted_elements::check(&mut context);
     let flows: Vec<Flow<'_>> = program.bodies.iter().filter_map(Flow::of).collect();
-    let watched = replaced_parts::check(&mut context, &flows);
+    let parts = replaced_parts::check(&mut context, &flows);
     lost_changes::check(&mut context, &flows);
-    stale_copies::check(&mut context, &flows);
+    let copies = stale_copies::check(&mut context, &flows);
     disturbed_traversals::check(&mut context, &flows);
     // These need the effects of all functions.
     if let Some(functions) = &program.functions {
+        outdated_reads::check(&mut context, &flows, functions);
         for flow in &flows {
             unstored_changes::check(&mut context, flow, functions);
             debug_effects::check(&mut context, flow.body, functions);
@@ -72,7 +78,7 @@ pub(crate) fn check(program: &Annotated, names: &mut Names<'_>, files: &Files) -
     unused_declarations::check(&mut context);
     let found = context.found;
     names.diagnostics.extend(found);
-    watched
+    RunTimeChecks { parts, copies }
 }
 
 /// Runs the lints that need all handlers and functions, and so a program without errors.
@@ -124,6 +130,11 @@ impl<'c> Context<'c> {
     fn function_name_of(&self, function: FunctionId) -> (&'c str, bool) {
         let row = &self.names.functions[self.instances[function.0].declared];
         (&row.declared.name.text, row.module == PRELUDE)
+    }
+
+    /// Whether an expression is `value.copy()`.
+    fn is_explicit_copy(&self, value: &Expr) -> bool {
+        matches!(value.kind, ExprKind::Call(function, _) if self.function_name_of(function) == ("value_copy", true))
     }
 
     /// The name of the function of `std.date` that an expression calls.

@@ -1,4 +1,4 @@
-//! Where the value of a `var` comes from, so that a warning can show how to change the original.
+//! Where the value of a `var` comes from, so that an error can show how to change the original.
 
 use std::collections::BTreeMap;
 
@@ -21,6 +21,8 @@ pub(super) struct Variable {
     pub(super) name: Option<Name>,
     /// The `var` names from patterns for parts of a hidden variable, by the places where they are used.
     pub(super) parts: BTreeMap<Span, Name>,
+    /// The value that it starts with.
+    pub(super) value: Span,
     /// The stored data that it starts as a copy of.
     pub(super) original: Option<Original>,
 }
@@ -106,7 +108,9 @@ pub(super) fn variables(context: &Context<'_>, flow: &Flow<'_>) -> Vec<Variable>
     let mut variables = BTreeMap::new();
     for (&local, initial) in &flow.initial {
         let known = &locals[local.0];
-        if let (true, Initial::Value(value)) = (known.changeable, initial) {
+        if let (true, Initial::Value(value)) = (known.changeable, initial)
+            && !context.is_explicit_copy(value)
+        {
             let origin = tracer.origin(value, MAX_STEPS);
             let name = (!known.is_hidden()).then(|| Name {
                 text: known.name.clone(),
@@ -121,6 +125,7 @@ pub(super) fn variables(context: &Context<'_>, flow: &Flow<'_>) -> Vec<Variable>
                 name,
                 parts,
                 original,
+                value: value.span,
             };
             variables.insert(Root::Local(local), variable);
         }
@@ -255,7 +260,17 @@ impl Tracer<'_> {
                 match (self.context.function_name_of(*function), arguments.first()) {
                     (
                         (
-                            "list_get" | "list_get_or" | "list_first" | "list_last"
+                            "list_get"
+                            | "list_get_or"
+                            | "list_first"
+                            | "list_last"
+                            | "list_min"
+                            | "list_max"
+                            | "list_min_by"
+                            | "list_max_by"
+                            | "map_values"
+                            | "ordered_map_values"
+                            | "ordered_map_nth_value"
                             | "option_get_or",
                             true,
                         ),

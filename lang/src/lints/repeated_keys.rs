@@ -1,4 +1,4 @@
-//! Warns of a key that a map literal has twice.
+//! Reports a key that a map literal has twice.
 
 use std::collections::BTreeMap;
 

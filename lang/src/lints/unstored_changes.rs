@@ -1,18 +1,22 @@
-//! Warns of a change to a copy of stored data that is read, for example by a reply, but never stored.
+//! Reports a change that is read, for example by a reply, but never stored. The variable is a copy of stored data, or has been
+//! stored itself.
 //!
 //! A copy counts as stored if it goes into the state or to the caller, or if a part of it goes back to the variable that it
-//! came from. Cursors and work lists also start as copies, so they are recognised and left alone.
+//! came from. A cursor also starts as a copy, so it is left alone.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::RangeInclusive;
 
 use pasc_vm::types::{Type, TypeId, TypeTable};
 
 use super::Context;
 use super::lost_changes::{live, working_form};
 use super::origin::{Name, Original, Variable, variables};
-use crate::diagnostics::{Diagnostic, codes};
-use crate::flow::{ChangeKind, Event, Flow, Node, Path, Sink, Target};
-use crate::typed::{Function, LocalId, Root};
+use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::flow::{ChangeKind, Event, Flow, Initial, Node, Path, Sink, Step, Target};
+use crate::source::Span;
+use crate::typed::walk::{self, Visitor};
+use crate::typed::{Expr, ExprKind, Function, ListChange, LocalId, Root, Statement, StatementKind};
 
 /// Whether each variable is stored, if it holds the whole copy or a part. It is `false` while that is being found out.
 type Followed = BTreeMap<(LocalId, bool), bool>;
@@ -23,6 +27,8 @@ struct Follower<'f> {
     functions: &'f [Function],
     flow: &'f Flow<'f>,
     original: Original,
+    /// If the variable is no copy: the statement that stores it. Only later changes matter then.
+    stored_by: Option<Span>,
 }
 
 impl<'f> Follower<'f> {
@@ -144,20 +150,21 @@ impl<'f> Follower<'f> {
                 .or(variable.parts.get(&target.span))?;
             // A `var` in a pattern says that the original is meant.
             let is_meant = variable.name.is_none() && matches!(self.original, Original::Stored(_));
-            if name.text.starts_with('_')
-                || !is_meant
-                    && self.is_scratch(
-                        name,
-                        kind,
-                        target,
-                        loops.iter().any(|it| it.contains(&node)),
-                    )
-            {
+            if name.text.starts_with('_') {
                 return None;
             }
-            if finishes.contains(&node)
+            let is_read_in = |nodes: &RangeInclusive<usize>| {
+                graph.nodes[nodes.clone()].iter().any(
+                    |it| matches!(&it.event, Event::Read(path) if path.root == Root::Local(local)),
+                )
+            };
+            let is_cursor = kind.is_none() && target.is_value
+                || loops.iter().any(|it| it.contains(&node) && is_read_in(it));
+            if (is_meant || !self.is_scratch(name, kind, target, is_cursor))
+                && finishes.contains(&node)
                 && !stored.contains(&node)
                 && stores.iter().all(|it| it.0 != node)
+                && self.follows_store(local, node)
             {
                 first.get_or_insert((name, target));
             }
@@ -165,13 +172,42 @@ impl<'f> Follower<'f> {
         first
     }
 
-    /// Whether a change shows that the variable only helps to compute something.
+    /// Whether a variable starts as the values of a map.
+    fn is_listing(&self, target: &Target) -> bool {
+        let Root::Local(local) = target.path.root else {
+            return false;
+        };
+        matches!(self.flow.initial.get(&local), Some(Initial::Value(Expr { kind: ExprKind::Call(function, _), .. }))
+            if matches!(self.context.function_name_of(*function), ("map_values" | "ordered_map_values", true)))
+    }
+
+    fn follows_store(&self, local: LocalId, node: usize) -> bool {
+        let Some(store) = self.stored_by else {
+            return true;
+        };
+        let mut follows = false;
+        self.flow
+            .graph
+            .search(node, &mut BTreeSet::new(), |event| match event {
+                Event::Bind(bound) => *bound != local,
+                Event::Change(kind, target) => {
+                    follows |= target.whole == store;
+                    *kind != ChangeKind::Replace
+                        || target.path.root != Root::Local(local)
+                        || !target.path.steps.is_empty()
+                }
+                _ => true,
+            });
+        follows
+    }
+
+    /// Whether a change only helps to compute something: it gives the variable another value, advances a cursor, or rearranges a new list.
     fn is_scratch(
         &self,
         name: &Name,
         kind: Option<ChangeKind>,
         target: &Target,
-        repeats: bool,
+        is_cursor: bool,
     ) -> bool {
         let Context { names, source, .. } = self.context;
         let Some(ty) = name.ty else {
@@ -182,17 +218,24 @@ impl<'f> Follower<'f> {
             && !source
                 .slice(target.whole)
                 .contains(&format!("..{}", name.text));
-        let is_record = names.types.is_in_place(ty);
+        let is_record = names.types.is_in_place(ty) && names.decimal != Some(ty);
         let is_collection = names
             .types
             .get(ty)
             .is_some_and(|it| matches!(it, Type::List { .. }) || it.entries().is_some());
+        let changes_element = target
+            .path
+            .steps
+            .iter()
+            .any(|step| matches!(step, Step::Field(_)));
         let is_stored = match self.original {
-            // A number that is not in a collection is usually the start of a calculation.
-            Original::Stored(_) => {
-                is_record
-                    || is_collection
-                    || !repeats && name.origin.place().is_some_and(|it| it.contains('['))
+            _ if is_collection && self.is_listing(target) => changes_element,
+            Original::Stored(_) if is_record || is_collection => true,
+            Original::Stored(root) => {
+                let is_entry = name.origin.place().is_some_and(|it| it.contains('['));
+                (is_entry || matches!(root, Root::State(_)))
+                    && !is_cursor
+                    && self.stored_by.is_none()
             }
             Original::Result(function) => {
                 let effects = &self.functions[function.0].effects;
@@ -200,7 +243,52 @@ impl<'f> Follower<'f> {
                 is_record && effects.reads && state.any(|it| holds(&names.types, it, ty))
             }
         };
-        !is_stored || is_reassigned || repeats && target.is_value
+        !is_stored || is_reassigned
+    }
+}
+
+/// Finds the statements that put a whole variable into the state.
+#[derive(Default)]
+struct Stores(Vec<Stored>);
+
+struct Stored {
+    local: LocalId,
+    root: Root,
+    statement: Span,
+    value: Span,
+}
+
+impl Stores {
+    fn add(&mut self, value: &Expr, root: Root, statement: Span) {
+        match &value.kind {
+            ExprKind::Local(local) => self.0.push(Stored {
+                local: *local,
+                root,
+                statement,
+                value: value.span,
+            }),
+            ExprKind::Record(parts) | ExprKind::List(parts) => parts
+                .iter()
+                .for_each(|part| self.add(part, root, statement)),
+            _ => {}
+        }
+    }
+}
+
+impl Visitor for Stores {
+    fn statement(&mut self, statement: &Statement) {
+        use StatementKind::*;
+        if let Assign { place, value }
+        | Put { place, value }
+        | Update { place, value, .. }
+        | Change {
+            place,
+            change: ListChange::Push(value) | ListChange::Insert(_, value),
+        } = &statement.kind
+            && matches!(place.root, Root::State(_))
+        {
+            self.add(value, place.root, statement.span);
+        }
     }
 }
 
@@ -219,32 +307,73 @@ fn holds(types: &TypeTable, outer: TypeId, ty: TypeId) -> bool {
 }
 
 pub(super) fn check(context: &mut Context<'_>, flow: &Flow<'_>, functions: &[Function]) {
-    for variable in &variables(context, flow) {
-        let Some(original) = variable.original else {
-            continue;
-        };
-        let follower = Follower {
+    let variables = variables(context, flow);
+    let mut stores = Stores::default();
+    if let Some(block) = flow.body.finished_block().filter(|_| !variables.is_empty()) {
+        walk::block(&mut stores, block);
+    }
+    for variable in &variables {
+        let follower = |original, stored_by| Follower {
             context,
             functions,
             flow,
             original,
+            stored_by,
         };
-        let Some((name, target)) = follower.unstored(variable) else {
-            continue;
-        };
-        let message = format!("`{}` is a copy, and its change is never stored", name.text);
-        let working = working_form(context, name, target);
-        // Storing a copy that was edited for its receiver, say to hide a password, would destroy data.
-        let hint = match follower.is_sent(variable.local) {
-            true => format!(
-                "if the change is only for the message, add `.copy()` where the copy is made. Only if the stored value must change too, {working}"
-            ),
-            false => working + "; if you only want a copy, add `.copy()`",
-        };
-        context.report(
-            Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
-                .label(target.span, "this changes only the copy")
-                .hint(hint),
-        );
+        let as_copy = variable
+            .original
+            .and_then(|original| copy_error(&follower(original, None), variable));
+        let error = as_copy.or_else(|| {
+            let mut own = stores
+                .0
+                .iter()
+                .filter(|store| store.local == variable.local);
+            own.find_map(|store| {
+                let (name, target) = follower(Original::Stored(store.root), Some(store.statement))
+                    .unstored(variable)?;
+                Some(late_change_error(context, name, target, store))
+            })
+        });
+        context.found.extend(error);
     }
+}
+
+fn copy_error(follower: &Follower<'_>, variable: &Variable) -> Option<Diagnostic> {
+    let (name, target) = follower.unstored(variable)?;
+    let message = format!("`{}` is a copy, and its change is never stored", name.text);
+    let working = working_form(follower.context, name, target);
+    // Storing a copy that was edited for its receiver, say to hide a password, would destroy data.
+    let hint = if follower.is_sent(variable.local) {
+        format!(
+            "if the change is only for the message, add `.copy()` where the copy is made. Only if the stored value must change too, {working}"
+        )
+    } else {
+        working + "; if you only want a copy, add `.copy()`"
+    };
+    let error = Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
+        .label(target.span, "this changes only the copy")
+        .hint(hint);
+    Some(error.confirmed_by(Edit::calling(
+        ".copy()",
+        variable.value,
+        follower.context.source,
+    )))
+}
+
+fn late_change_error(
+    context: &Context<'_>,
+    name: &Name,
+    target: &Target,
+    store: &Stored,
+) -> Diagnostic {
+    let Name { text, span, .. } = name;
+    let message = format!("`{text}` is changed after it was stored, so the state lacks the change");
+    let hint = format!(
+        "make the change first; if the state must keep the earlier value, store `{text}.copy()`"
+    );
+    Diagnostic::new(&codes::LOST_CHANGE, *span, message)
+        .label(store.statement, "a copy is stored here")
+        .label(target.span, "this changes only the variable")
+        .hint(hint)
+        .confirmed_by(Edit::calling(".copy()", store.value, context.source))
 }

@@ -8,12 +8,13 @@ mod keys;
 mod migrations;
 mod stored_back;
 mod watched;
+mod watched_copies;
 
 use pasc_vm::Value;
 use pasc_vm::program::FieldDefault;
 use pasc_vm::types::{Field, Type};
 
-use crate::flow::changes::WatchedParts;
+use crate::flow::changes::RunTimeChecks;
 use crate::resolve::Names;
 use crate::source::Span;
 use crate::typed::Module;
@@ -23,12 +24,13 @@ pub(crate) use combined_handlers::add_handlers;
 pub(crate) fn finish(
     names: &mut Names<'_>,
     module: &mut Module,
-    watched: WatchedParts,
+    checks: RunTimeChecks,
     prebuilt: Vec<(Field, Value)>,
 ) -> Option<()> {
     let marks = field_marks::field_marks(module, &names.types);
     module.dropped.extend(marks);
-    watched::watch_parts(names, module, watched)?;
+    watched_copies::watch_copies(names, module, checks.copies)?;
+    watched::watch_parts(names, module, checks.parts)?;
     add_prebuilt(names, module, prebuilt)?;
     module.types = std::mem::take(&mut names.types);
     module.packings = std::mem::take(&mut names.packed.list);

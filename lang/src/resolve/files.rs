@@ -43,6 +43,8 @@ pub(crate) struct Files {
     pub(crate) parts: Vec<Part>,
     /// Errors of lexer and parser, and of `use`.
     pub(crate) diagnostics: Vec<Diagnostic>,
+    /// See [`SourceFile::is_part`].
+    pub(crate) is_part: bool,
     /// The prefix for the names of the program's own file. It has one only if a module uses that file.
     main_prefix: Option<String>,
 }
@@ -118,6 +120,7 @@ pub(crate) fn load(source: &SourceFile) -> Files {
         source: SourceFile::new(&source.name, texts.join("\n")),
         parts: Vec::new(),
         diagnostics: Vec::new(),
+        is_part: source.is_part,
         main_prefix: None,
     };
     let whole = Span::new(0, source.text.len());

@@ -1,4 +1,4 @@
-//! Tells the statements `attempt` and `fail`, the declarations `migration`, `type` and `reliable mailbox`, the `at` of a timer, and the steps
+//! Tells the statements `attempt` and `fail`, the declarations `migration`, `type` and `reliable mailbox`, the `at` of a timer, the operator `div`, and the steps
 //! of tests from names that are spelt the same.
 //!
 //! The grammar does this for other words, but here the next token is not enough: `fail` alone is a statement inside an
@@ -60,6 +60,7 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
         let written = text.get(start..end).unwrap_or("");
         let may_begin_step =
             in_test && !outer.is_empty() && matches!(before, Token::LeftBrace | Token::Separator);
+        let after_migration = index >= 2 && tokens[index - 2].1 == Token::Migration;
         let token = match token {
             Token::Attempt if !level.is_attempt(before, [ahead(1), ahead(2)]) => {
                 Token::Lower("attempt")
@@ -84,6 +85,9 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
                     && matches!(ahead(1), Some(Token::Upper(_))) =>
             {
                 Token::Type
+            }
+            Token::Lower("div") if is_between_operands(before, ahead(1)) && !after_migration => {
+                Token::Div
             }
             Token::If if before.is_operator() => Token::OperandIf,
             Token::Match if before.is_operator() => Token::OperandMatch,
@@ -132,6 +136,18 @@ pub(crate) fn mark_names<'s>(text: &'s str, tokens: &mut [Spanned<'s>]) {
             _ => level.follow(before, token),
         }
         (tokens[index].1, before) = (token, token);
+    }
+}
+
+/// A word such as `to` may be a variable, or a keyword before a name. Only a variable can be followed by two more words.
+fn is_between_operands(before: Token, next: Option<Token>) -> bool {
+    use Token::*;
+    match before {
+        Lower(_) | Size(_) | Number(_) | RightParen | RightBracket | RightBrace => true,
+        From | To | Start | State | Param | Record | Message | Test | Timer | Drop => {
+            matches!(next, Some(Lower(_) | Number(_)))
+        }
+        _ => false,
     }
 }
 

@@ -144,7 +144,7 @@ fn scan<'s>(text: &'s str, lexed: &mut Lexed<'s>) -> Vec<Spanned<'s>> {
 }
 
 fn has_values(text: &str) -> bool {
-    text.contains('{') && !quoted::values(text).is_empty()
+    !text.starts_with('r') && text.contains('{') && !quoted::values(text).is_empty()
 }
 
 /// The tokens of a text literal with values, which stands at `start`.

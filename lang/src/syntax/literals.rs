@@ -157,6 +157,12 @@ pub(crate) fn duration(text: &str) -> Option<Result<u64, Problem>> {
 
 /// The value of a text literal, quotes included in `token`.
 pub(crate) fn text(token: &str) -> Result<String, Problem> {
+    if let Some(raw) = token
+        .strip_prefix("r\"")
+        .and_then(|rest| rest.strip_suffix('"'))
+    {
+        return Ok(raw.to_owned());
+    }
     let mut value = String::new();
     let mut chars = token
         .char_indices()

@@ -43,8 +43,9 @@ pub(crate) enum Token<'s> {
     #[regex(r"[0-9][0-9_]*(\.[0-9][0-9_]*)?[eE][+\-][0-9][A-Za-z0-9_]*", |lex| lex.slice())]
     #[regex(r"b'([^'\\\n]|\\[^\n])*'", |lex| lex.slice())]
     Number(&'s str),
-    /// A text literal with its quotes.
+    /// A text literal with its quotes, and its `r` if it is raw.
     #[regex(r#""([^"\\\n]|\\[^\n])*""#, text)]
+    #[regex(r#"r"[^"\n]*""#, |lex| lex.slice())]
     Text(&'s str),
     /// A bytes literal with its `b` and quotes.
     #[regex(r#"b"([^"\\\n]|\\[^\n])*""#, |lex| lex.slice())]
@@ -162,6 +163,8 @@ pub(crate) enum Token<'s> {
     End,
     /// Likewise `at` after `set` and a timer.
     At,
+    /// Likewise `div` between two operands.
+    Div,
     #[token("volatile")]
     Volatile,
     #[token("timer")]
@@ -269,6 +272,7 @@ impl Token<'_> {
             Plus | Minus
                 | Star
                 | Slash
+                | Div
                 | Percent
                 | Equal
                 | NotEqual

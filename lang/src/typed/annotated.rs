@@ -84,23 +84,25 @@ pub(crate) enum Note {
     Guard(Expr, Span),
     /// `let name = value`, if the value is a duration.
     Duration(LocalId, Expr),
-    /// An `int` constant without a declared type, by its index.
+    /// A constant, by its index.
     Constant(usize, Expr),
-    /// An `int` that is converted.
+    /// An `int` that is multiplied or converted.
     Conversion(Expr, Target),
-    /// The arguments of `decimal.of`.
-    DecimalOf {
-        units: Expr,
-        places: Expr,
-    },
-    /// A division of two literals.
+    /// A `/` that gives an `int`. `between` is the code between its operands.
     Quotient {
-        dividend: Expr,
-        divisor: Expr,
-        span: Span,
+        divisor: Span,
+        between: Span,
     },
-    /// `==` or `!=` on two variables or fields of this type.
-    Equality(TypeId),
+    /// Such a quotient of two literals.
+    LiteralQuotient(Expr),
+    /// A value that has this type only because a fraction is a `float` by default.
+    UntypedFraction(Span, TypeId),
+    /// A literal that has been typed again, as a `Decimal`.
+    Exact(Span),
+    /// A whole number between braces in a text.
+    InsertedNumber(Span),
+    /// A call of a method that takes a regular expression.
+    Regex,
     /// A range after `in` in a condition.
     Range {
         from: Expr,
@@ -132,12 +134,13 @@ pub(crate) struct Dropped {
     pub(crate) actions: Actions,
 }
 
-/// What an `int` turns into that could have held a fraction.
+/// A use of an `int` in which a lost fraction would matter.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Target {
     Decimal,
     Float,
     Places,
+    Product,
 }
 
 /// A local variable, as it was declared.
@@ -159,8 +162,6 @@ pub(crate) struct LocalName {
 pub(crate) enum Content {
     /// A copy of the part of a changeable variable that is written at this span.
     Part(Span),
-    /// Indices of a list, in ascending order.
-    Indices,
     Other,
 }
 

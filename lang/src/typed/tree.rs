@@ -416,6 +416,29 @@ pub(crate) struct Place {
     pub(crate) span: Span,
 }
 
+impl Place {
+    /// The expression that reads it.
+    pub(crate) fn value(&self) -> Expr {
+        self.prefix(self.path.len())
+    }
+
+    /// The expression that reads what its first `steps` lead to.
+    pub(crate) fn prefix(&self, steps: usize) -> Expr {
+        let ty = match self.path.get(steps) {
+            Some(PathStep::Field { record: ty, .. } | PathStep::Index { container: ty, .. }) => *ty,
+            None => self.ty,
+        };
+        let base = || self.prefix(steps - 1).into();
+        let kind = match (self.path[..steps].last(), self.root) {
+            (None, Root::Local(local)) => ExprKind::Local(local),
+            (None, Root::State(state)) => ExprKind::State(state),
+            (Some(PathStep::Field { index, .. }), _) => ExprKind::Field(base(), *index),
+            (Some(PathStep::Index { key, .. }), _) => ExprKind::Index(base(), key.clone().into()),
+        };
+        Expr::new(kind, ty, self.span)
+    }
+}
+
 #[derive(Clone, Debug)]
 pub(crate) enum PathStep {
     /// The field with this number of a record of this type.
@@ -520,10 +543,6 @@ impl Expr {
 
     pub(crate) fn local(local: LocalId, ty: TypeId, span: Span) -> Self {
         Expr::new(ExprKind::Local(local), ty, span)
-    }
-
-    pub(crate) fn is_local_or_field(&self) -> bool {
-        matches!(self.kind, ExprKind::Local(_) | ExprKind::Field(..))
     }
 
     /// The literal of a small prebuilt constant, which is cheaper to build than to copy.

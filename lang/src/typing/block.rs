@@ -97,7 +97,8 @@ impl Checker<'_> {
             _ => return,
         };
         let message = format!("this never runs because of {after}");
-        self.report(Diagnostic::new(&codes::UNREACHABLE, span, message));
+        let hint = "move it up if it must run, or delete it";
+        self.report(Diagnostic::new(&codes::UNREACHABLE, span, message).hint(hint));
     }
 }
 

@@ -281,6 +281,7 @@ impl Checker<'_> {
         let mut kept = Vec::new();
         for checked in arms {
             let mut adds = false;
+            let known = earlier.len();
             for shape in &checked.shapes {
                 if self.adds(shape, &earlier, ty) {
                     adds = true;
@@ -291,9 +292,10 @@ impl Checker<'_> {
             }
             if adds {
                 kept.push(checked.arm);
-            } else {
+            } else if !self.is_spare_arm(checked.span, &checked.shapes, &earlier[..known], ty) {
                 let message = "this arm never runs, because earlier arms match all of its values";
-                self.report(Diagnostic::new(&codes::UNREACHABLE, checked.span, message));
+                let hint = "put the more specific arm first. A name in a pattern matches any value; to compare with a variable, write `x if x == limit`";
+                self.report(Diagnostic::new(&codes::UNREACHABLE, checked.span, message).hint(hint));
             }
         }
         if let Some(missing) = self.left_over(&earlier, ty) {
@@ -307,6 +309,16 @@ impl Checker<'_> {
         // The arms without a guard cover everything, so no arm after the last of them runs.
         while kept.pop_if(|arm| arm.conditions.len() > 1).is_some() {}
         Some(kept)
+    }
+
+    /// Whether an arm is a `_` after arms that list all values. That is harmless, unless one of them matches everything alone.
+    fn is_spare_arm(&mut self, arm: Span, shapes: &[Shape], earlier: &[Shape], ty: TypeId) -> bool {
+        let is_wildcard = self.source.slice(arm).split([' ', '=']).next() == Some("_");
+        is_wildcard
+            && (self.types().variants(ty).len() == 1
+                || earlier
+                    .chunks(1)
+                    .all(|one| shapes.iter().all(|it| self.adds(it, one, ty))))
     }
 
     /// An arm of `if` or `while`. Each of its conditions, and its block, sees the names of the
@@ -401,7 +413,8 @@ impl Checker<'_> {
             }
             (None, Some(_)) => {
                 let message = "this `else` never runs, because the pattern always matches";
-                self.report(Diagnostic::new(&codes::UNREACHABLE, span, message));
+                let hint = "to take the value out of an option, write `let some(x) = …`; otherwise delete the `else`";
+                self.report(Diagnostic::new(&codes::UNREACHABLE, span, message).hint(hint));
             }
             (None, None) => {}
             (Some(_), Some(block)) => {

@@ -12,7 +12,7 @@ use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{DECIMAL, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::annotated::Note;
+use crate::typed::annotated::Target;
 use crate::typed::*;
 
 /// A call that was checked.
@@ -64,12 +64,9 @@ impl<'a> Checker<'a> {
         let called = self.called(index, name, given, hint, value.span);
         if let Some(called) = &called
             && self.names.function(DECIMAL, "of") == Some(index)
-            && let [Argument::Value(units), Argument::Value(places)] = &called.arguments[..]
+            && let [Argument::Value(units), _] = &called.arguments[..]
         {
-            self.note(Note::DecimalOf {
-                units: units.clone(),
-                places: places.clone(),
-            });
+            self.note_conversion(units, Target::Decimal);
         }
         Some(called)
     }
@@ -358,7 +355,10 @@ impl<'a> Checker<'a> {
                 self.learn(&parameter.ty, &sketch, parameters, &mut sketches);
             }
         }
-        let chosen: Vec<_> = sketches.iter().map(|it| self.default_type(it)).collect();
+        let chosen: Vec<_> = sketches
+            .iter()
+            .map(|it| self.defaulted(it, name.span))
+            .collect();
         if chosen.contains(&None) && !failed.is_empty() {
             self.find_errors(failed);
             return None;

@@ -1,4 +1,4 @@
-//! Warns of a constant in a pattern that was probably meant as a new variable.
+//! Reports a constant in a pattern that was probably meant as a new variable.
 //!
 //! Patterns may name constants, so the warning needs a further sign: the code goes on to read the name.
 

@@ -4,12 +4,14 @@ use pasc_vm::types::TypeId;
 
 use super::call::Given;
 use super::checker::Checker;
+use super::scope::Region;
 use super::sketch::Sketch;
 use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::resolve::DATE;
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::constant::date_exists;
+use crate::typed::annotated::Note;
+use crate::typed::constant::{constant_int, date_exists};
 use crate::typed::*;
 
 pub(super) const MOVE_A_DATE: &str = "to move a date, write `date.add_days(d, n)` or `date.add_months(d, n)`; for the date of a time, write `date.of(time)`";
@@ -25,6 +27,49 @@ impl Checker<'_> {
         let fields = fields.map(|field| self.number(field, span));
         let kind = ExprKind::Record(fields.into());
         Some(Expr::new(kind, self.names.date?, span))
+    }
+
+    /// `Date { … }`, which fails at run time if there is no such day. A lint checks constants.
+    pub(super) fn built_date(&mut self, fields: Vec<Expr>, span: Span) -> Option<Expr> {
+        let is_exempt =
+            self.is_in_library() || self.scope.unchecked.is_some_and(|it| it.contains(span));
+        if !is_exempt {
+            self.note_outside_tests(Note::Date(fields.clone(), span));
+        }
+        let is_constant = self.scope.region == Region::Constant
+            || fields.iter().all(|it| constant_int(it).is_some());
+        let date = Expr::new(ExprKind::Record(fields), self.names.date?, span);
+        if is_exempt || is_constant {
+            return Some(date);
+        }
+        self.library_value(DATE, "_checked", vec![Given::Value(date)], span)
+    }
+
+    /// `d.add_days(1)` is `date.add_days(d, 1)`.
+    pub(super) fn date_method(
+        &mut self,
+        base: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        if name.text == "unchecked" {
+            let [] = self.arguments(name, arguments)?;
+            return Some(base);
+        }
+        let expected = self.names.functions[self.names.function(DATE, &name.text)?]
+            .declared
+            .parameters
+            .len()
+            - 1;
+        if arguments.len() != expected {
+            self.wrong_count(name, expected, arguments.len(), None);
+            return None;
+        }
+        let given = [Given::Value(base)]
+            .into_iter()
+            .chain(arguments.iter().map(Given::Written));
+        self.library_value(DATE, &name.text, given.collect(), span)
     }
 
     /// The hint for the operands of `-`, from the hint for its result. A duration may be the difference of two dates.

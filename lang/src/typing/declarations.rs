@@ -161,21 +161,17 @@ impl<'a> Checker<'a> {
         };
         self.computing = module;
         let (reported, used_bytes) = (self.names.diagnostics.len(), self.used_bytes);
-        let value = self.in_module(module, |checker| match declared.ty.form {
-            ast::TypeForm::Inferred => {
-                checker.begin_scope(Region::Constant);
-                let value = checker.expr(value, None)?;
-                checker.names.constants[index].ty = Some(value.ty);
-                if value.ty == checker.names.basic.int {
-                    // Unlike other notes, this one matters in the standard library too.
-                    checker
-                        .scope
-                        .notes
-                        .push(Note::Constant(index, value.clone()));
-                }
-                checker.evaluated(&value)
+        let value = self.in_module(module, |checker| {
+            checker.begin_scope(Region::Constant);
+            let value = match declared.ty.form {
+                ast::TypeForm::Inferred => checker.expr(value, None)?,
+                _ => checker.maybe_of(value, ty)?,
+            };
+            checker.names.constants[index].ty = Some(value.ty);
+            if value.ty == checker.names.basic.int {
+                checker.note(Note::Constant(index, value.clone()));
             }
-            _ => checker.constant(value, ty),
+            checker.evaluated(&value)
         });
         if std::mem::take(&mut self.is_waiting) && can_wait {
             self.names.diagnostics.truncate(reported);

@@ -109,7 +109,13 @@ impl Checker<'_> {
             );
         } else if !may {
             let message = format!("{} cannot {what}", region.name());
-            self.report(Diagnostic::new(&codes::NO_EFFECTS, span, message));
+            let hint = match region {
+                Region::Guard => {
+                    "only test here, as in `when m.id not in seen`, and make the change in the handler's body"
+                }
+                _ => "do this in a handler",
+            };
+            self.report(Diagnostic::new(&codes::NO_EFFECTS, span, message).hint(hint));
         }
         may
     }

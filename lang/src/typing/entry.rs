@@ -46,7 +46,7 @@ impl Checker<'_> {
         self.note_read(place.root);
         self.scope.unstable.push(place.root);
         let before = self.add_missing_keys(Vec::new(), vec![&mut place])?;
-        Some(read(&place, place.path.len()).after(before, place.span))
+        Some(place.value().after(before, place.span))
     }
 
     /// An entry alone, which only adds its key.
@@ -120,7 +120,7 @@ impl Checker<'_> {
             return Some(());
         };
         let (bool, span) = (self.names.basic.bool, place.span);
-        let is_there = ExprKind::Contains(key.clone().into(), read(place, step).into());
+        let is_there = ExprKind::Contains(key.clone().into(), place.prefix(step).into());
         let is_missing = ExprKind::Not(Expr::new(is_there, bool, span).into());
         let place = Place {
             root: place.root,
@@ -151,22 +151,6 @@ pub(super) fn after(
     }
     statements.push(Statement { kind, span });
     StatementKind::Block(Block::new(statements))
-}
-
-/// The value that the first `steps` of a place lead to.
-fn read(place: &Place, steps: usize) -> Expr {
-    let ty = match place.path.get(steps) {
-        Some(PathStep::Field { record: ty, .. } | PathStep::Index { container: ty, .. }) => *ty,
-        None => place.ty,
-    };
-    let base = || read(place, steps - 1).into();
-    let kind = match (place.path[..steps].last(), place.root) {
-        (None, Root::Local(local)) => ExprKind::Local(local),
-        (None, Root::State(state)) => ExprKind::State(state),
-        (Some(PathStep::Field { index, .. }), _) => ExprKind::Field(base(), *index),
-        (Some(PathStep::Index { key, .. }), _) => ExprKind::Index(base(), key.clone().into()),
-    };
-    Expr::new(kind, ty, place.span)
 }
 
 /// The values of a change in the order in which they are computed, and the places whose keys are computed after them.

@@ -9,6 +9,7 @@ use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::syntax::ast;
+use crate::typed::annotated::Note;
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -83,7 +84,12 @@ impl Checker<'_> {
             ast::ExprKind::Float(_, digits) if hint.is_some_and(|ty| self.is_decimal(ty)) => {
                 return self.decimal_literal(digits, span);
             }
-            ast::ExprKind::Float(value, _) => (ExprKind::Float(*value), basic.float),
+            ast::ExprKind::Float(value, _) => {
+                if hint.is_none() {
+                    self.note(Note::UntypedFraction(span, basic.float));
+                }
+                (ExprKind::Float(*value), basic.float)
+            }
             ast::ExprKind::Bool(value) => (ExprKind::Bool(*value), basic.bool),
             ast::ExprKind::Text(text) if hint == Some(basic.address) => {
                 return self.address(text, span);

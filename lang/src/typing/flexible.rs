@@ -9,12 +9,13 @@ use super::block::leaves;
 use super::call::mentions;
 use super::checker::Checker;
 use super::instances::is_function;
+use super::method_table::is_only_for_floats;
 use super::pattern::Taken;
 use super::pattern::has_alias;
 use super::scope::Outcome;
 use super::sketch::{Form, Sketch};
 use crate::source::Span;
-use crate::syntax::ast::BinaryOperator::{Add, Div, Mul, Rem, Sub};
+use crate::syntax::ast::BinaryOperator::{Add, Div, Mul, Rem, Sub, WholeDiv};
 use crate::syntax::ast::{self, ExprKind, StatementKind, UnaryOperator};
 use crate::typed::LocalId;
 
@@ -66,7 +67,7 @@ impl<'a> Checker<'a> {
     pub(super) fn ignores_context(&self, expr: &ast::Expr) -> bool {
         match &expr.kind {
             _ if self.is_flexible(expr) => false,
-            ExprKind::Name(_) | ExprKind::Field(..) => true,
+            ExprKind::Name(_) | ExprKind::Field(..) | ExprKind::Binary(WholeDiv, ..) => true,
             ExprKind::Index(base, _) | ExprKind::Method(base, ..) => !self.is_flexible(base),
             ExprKind::Call(_, values) => {
                 values.is_empty() || values.iter().any(|it| !self.is_flexible(it))
@@ -167,7 +168,7 @@ impl<'a> Checker<'a> {
     /// The type of an expression, of which its context knows so much.
     pub(super) fn type_with(&mut self, expr: &ast::Expr, context: Sketch) -> Option<TypeId> {
         let sketch = self.sketch(expr).merge(context);
-        self.default_type(&sketch)
+        self.defaulted(&sketch, expr.span)
     }
 
     /// What is known about the type of an expression without its context.
@@ -464,6 +465,9 @@ impl<'a> Checker<'a> {
         if method == "round" && !arguments.is_empty() && self.is_open_number(base) {
             return self.names.decimal;
         }
+        if self.sketch(base) == Sketch::Fraction && is_only_for_floats(method) {
+            return Some(self.names.basic.float);
+        }
         let form = self.sketch(base).form()?.clone();
         let result = Sketch::from(hint);
         let found = Sketch::from(hint.and_then(|ty| self.names.option_value(ty)));
@@ -486,7 +490,7 @@ impl<'a> Checker<'a> {
             }
             (Map | Braces, "keys", _) => Map.with([element, Sketch::Unknown]),
             (Map | Braces, "values", _) => Map.with([Sketch::Unknown, element]),
-            (Form::Option, "get_or", [default]) => {
+            (Form::Option, "get_or" | "unwrap_or", [default]) => {
                 Form::Option.with([self.sketch(default).merge(result)])
             }
             (Form::Option, "unwrap", _) => Form::Option.with([result]),

@@ -282,12 +282,16 @@ impl<'a> Checker<'a> {
             return;
         };
         let head = span.keyword("on");
-        if let Some(&(owner, first)) = taken.get(&message) {
+        if let Some(&(owner, first)) = taken.get(&message)
+            && (owner == module || !self.files.is_part)
+        {
             let message = format!(
                 "this handler never runs, because an earlier one without a guard handles every `{}`",
                 handler.name
             );
-            let mut warning = Diagnostic::new(&codes::HANDLER_UNREACHABLE, head, message);
+            let hint = "put the handlers with a guard first, or merge the two handlers";
+            let mut warning =
+                Diagnostic::new(&codes::HANDLER_UNREACHABLE, head, message).hint(hint);
             if owner != module {
                 warning = warning.label(first, "this handler comes first").hint(
                     "handlers are tried in the order of the main file's `use` lines, and its own come last",

@@ -19,6 +19,8 @@ pub(super) const DEBUG: &str = "debug";
 /// The code that a build has in addition.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug)]
 pub struct Extras {
+    /// Accepts likely mistakes, and stores stale copies without a check. The search for miscompiles needs both.
+    pub is_lenient: bool,
     /// That of `debug` statements.
     pub debug: bool,
     /// A mark before each statement.

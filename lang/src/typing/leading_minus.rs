@@ -1,4 +1,4 @@
-//! Warns of a `-` at the start of a line, which begins a new statement and subtracts nothing. Only the layout of the source shows this.
+//! Reports a `-` at the start of a line, which begins a new statement and subtracts nothing. Only the layout of the source shows this.
 
 use super::checker::Checker;
 use crate::diagnostics::{Diagnostic, codes};
@@ -10,7 +10,7 @@ use crate::typed::annotated::Note;
 pub(super) const MOVE_THE_MINUS: &str = "to subtract, move the `-` to the end of the previous line";
 
 impl Checker<'_> {
-    /// Warns if the value of a block starts with a minus, and looks like the rest of the line before it.
+    /// Reports it if the value of a block starts with a minus, and looks like the rest of the line before it.
     pub(super) fn check_leading_minus(&mut self, before: &ast::Statement, last: Span) {
         use ast::StatementKind::{Assign, Expr, Let};
         let (Expr(value)

@@ -28,8 +28,10 @@ impl<'a> Checker<'a> {
             Some((ty, types)) if types.len() == parameters.len() && fits(ty) => types,
             _ => {
                 let chosen = self.record_arguments(literal);
-                let types: Option<Vec<TypeId>> =
-                    chosen.iter().map(|it| self.default_type(it)).collect();
+                let types: Option<Vec<TypeId>> = chosen
+                    .iter()
+                    .map(|it| self.defaulted(it, literal.span))
+                    .collect();
                 let values = literal.fields.iter().map(|field| &field.1);
                 if types.is_none()
                     && let Some(failed) = values.into_iter().find(|it| self.sketch(it).has_failed())
@@ -90,9 +92,10 @@ impl<'a> Checker<'a> {
         self.all_given(&literal.name, record, &mut fields)?;
         let fields: Option<Vec<Expr>> = fields.into_iter().collect();
         let fields = fields?;
-        self.note_date(record, &fields, literal.span);
-        let value = Expr::new(ExprKind::Record(fields), record, literal.span);
-        Some(value.after(before, literal.span))
+        Some(
+            self.built(record, fields, literal.span)?
+                .after(before, literal.span),
+        )
     }
 
     pub(super) fn unknown_record(&mut self, name: &ast::Name) {
@@ -165,6 +168,14 @@ impl<'a> Checker<'a> {
             None => matches!(self.types().get(record), Some(Type::Record { .. })),
         };
         if !is_record {
+            if let Some(name) = name
+                && let Some(Some(wanted)) = self.names.record(&name.text)
+                && [record, wanted]
+                    .iter()
+                    .all(|ty| matches!(self.types().get(*ty), Some(Type::Record { .. })))
+            {
+                return self.scoped(|checker| checker.converted(name, wanted, base, fields, span));
+            }
             let expected = name.map_or("a record".to_string(), |name| format!("`{}`", name.text));
             let message = format!("expected {expected}, found `{}`", self.type_name(record));
             return self.reject(Diagnostic::new(&codes::MISMATCH, base.span, message));
@@ -175,12 +186,52 @@ impl<'a> Checker<'a> {
             let kept = checker.parts_of(&part, record, span);
             let values = values.into_iter().zip(kept);
             let values: Vec<Expr> = values.filter_map(|(value, kept)| value.or(kept)).collect();
-            checker.note_date(record, &values, span);
             let mut before: Vec<Statement> = lets(bound.into_iter().collect()).collect();
             before.extend(given);
-            let value = Expr::new(ExprKind::Record(values), record, span);
-            Some(value.after(before, span))
+            Some(checker.built(record, values, span)?.after(before, span))
         })
+    }
+
+    /// `Name { ..base, field: value }`, where `base` is another kind of record. It fills the fields whose names it shares.
+    fn converted(
+        &mut self,
+        name: &ast::Name,
+        record: TypeId,
+        base: Expr,
+        fields: &[(ast::Name, ast::Expr)],
+        span: Span,
+    ) -> Option<Expr> {
+        let (offered, from) = (self.types().fields(base.ty).to_vec(), base.span);
+        let (part, bound) = self.subject(base, false)?;
+        let (given, mut values) = self.fields(fields, record)?;
+        for (field, value) in self.types().fields(record).to_vec().iter().zip(&mut values) {
+            let shared = offered.iter().position(|it| it.name == field.name);
+            let Some(index) = shared.filter(|_| value.is_none()) else {
+                continue;
+            };
+            if offered[index].ty != field.ty {
+                let hint = format!(
+                    "the field `{0}` has another type there; convert it, as in `{0}: …`",
+                    field.name
+                );
+                return self.reject(self.mismatch(field.ty, offered[index].ty, from).hint(hint));
+            }
+            *value = Some(part.slot(index, field.ty).expr(field.ty, from));
+        }
+        self.all_given(name, record, &mut values)?;
+        let before = lets(bound.into_iter().collect()).chain(given).collect();
+        Some(
+            self.built(record, values.into_iter().flatten().collect(), span)?
+                .after(before, span),
+        )
+    }
+
+    /// The record with these fields.
+    fn built(&mut self, record: TypeId, fields: Vec<Expr>, span: Span) -> Option<Expr> {
+        if self.names.is_date(record) {
+            return self.built_date(fields, span);
+        }
+        Some(Expr::new(ExprKind::Record(fields), record, span))
     }
 
     /// The values of all fields of the record that a part is.
@@ -258,7 +309,8 @@ impl<'a> Checker<'a> {
             "fields"
         };
         let message = format!("missing {plural} {} in `{}`", missing.join(", "), name.text);
-        self.reject(Diagnostic::new(&codes::FIELD_MISSING, name.span, message))
+        let hint = "give each field a value, or declare a default, as in `note: text = \"\"`";
+        self.reject(Diagnostic::new(&codes::FIELD_MISSING, name.span, message).hint(hint))
     }
 
     pub(super) fn map_literal(

@@ -7,6 +7,7 @@ use super::call::{Given, count_error};
 use super::checker::Checker;
 use super::entry::after;
 use super::method_table::{Method, Receiver, is_mutating};
+use super::nearest::{RANKED, is_window};
 use super::place::Change;
 use crate::diagnostics::{Diagnostic, Hint, codes};
 use crate::source::Span;
@@ -18,6 +19,8 @@ impl Checker<'_> {
     pub(super) fn receiver(&self, ty: TypeId) -> Receiver {
         if self.is_decimal(ty) {
             Receiver::Decimal
+        } else if self.names.is_date(ty) {
+            Receiver::Date
         } else {
             Receiver::of(ty, self.types())
         }
@@ -86,11 +89,21 @@ impl Checker<'_> {
             return self.type_call(of, base.span, name, arguments, span);
         }
         let is_call = matches!(base.kind, ast::ExprKind::Method(..));
-        if name.text == "floor" {
-            self.scope.floored = Some(base.span);
+        if name.text == "unchecked" {
+            self.scope.unchecked = Some(base.span);
         }
         let base_hint = self.receiver_type(base, &name.text, arguments, hint);
+        if let Some(picked) = self.picked_from_listing(base, name, arguments, span) {
+            return picked;
+        }
         let base = self.expr(base, base_hint)?;
+        if is_call
+            && is_window(&base)
+            && RANKED.contains(&name.text.as_str())
+            && self.receiver(base.ty).method(&name.text).is_some()
+        {
+            return self.ranked(base, name, arguments, span);
+        }
         if let Some(Method::Range(bounds)) = self.receiver(base.ty).method(&name.text) {
             return self.range(base, is_call, bounds, name, arguments, span);
         }
@@ -111,14 +124,19 @@ impl Checker<'_> {
             return self.pack(base, name, arguments, span);
         }
         let receiver = self.receiver(base.ty);
-        if let Some((expected, hint)) = foreign_signature(receiver, name, arguments.len()) {
-            return self.reject(count_error(name, expected, arguments.len()).advise(hint));
-        }
+        self.refuse_foreign_signature(receiver, name, arguments)?;
         let method = match receiver.method(&name.text) {
+            None if receiver == Receiver::Bytes
+                && ["to_lower", "to_upper"].contains(&name.text.as_str()) =>
+            {
+                return self.case_of_bytes(base, name, arguments, span);
+            }
             None => return self.unknown_method(base.ty, name),
+            Some(Method::OfDate) => return self.date_method(base, name, arguments, span),
+            Some(Method::Regex) => return self.regex_method(base, name, arguments, span),
             Some(Method::Call(native)) => {
                 if native == Native::IntToFloat {
-                    self.note_converting_call(&base, Target::Float, span);
+                    self.note_conversion(&base, Target::Float);
                 }
                 return self.native_method(native, base, name, arguments, span);
             }
@@ -319,6 +337,7 @@ impl Checker<'_> {
         arguments: &[ast::Expr],
         span: Span,
     ) -> Option<Expr> {
+        self.refuse_foreign_signature(self.receiver(place.ty), name, arguments)?;
         let function = self.receiver(place.ty).prelude_function(&name.text) + suffix;
         let given = [Given::Place(place)].into_iter();
         let given = given.chain(arguments.iter().map(Given::Written)).collect();
@@ -358,6 +377,7 @@ impl Checker<'_> {
         }
         let known = [
             "push",
+            "append",
             "push_front",
             "truncate",
             "clear",
@@ -401,7 +421,8 @@ impl Checker<'_> {
     ) -> Option<StatementKind> {
         let int = self.names.basic.int;
         let change = match (name.text.as_str(), self.receiver(place.ty).unordered()) {
-            ("extend" | "pop" | "pop_front", _) => {
+            ("extend" | "pop" | "pop_front", receiver) => {
+                self.refuse_foreign_signature(receiver, name, arguments)?;
                 let function = self.receiver(place.ty).prelude_function(&name.text);
                 let given = [Given::Place(place)].into_iter();
                 let given = given.chain(arguments.iter().map(Given::Written)).collect();
@@ -409,7 +430,7 @@ impl Checker<'_> {
                 self.forget_places(&called);
                 return Some(called.statement());
             }
-            ("push", Receiver::List(element)) => {
+            ("push" | "append", Receiver::List(element)) => {
                 let [item] = self.arguments(name, arguments)?;
                 ListChange::Push(self.expr_of(item, element)?)
             }
@@ -474,8 +495,22 @@ impl Checker<'_> {
         Some(StatementKind::Change { place, change })
     }
 
+    fn refuse_foreign_signature(
+        &mut self,
+        receiver: Receiver,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+    ) -> Option<()> {
+        match foreign_signature(receiver, name, arguments.len()) {
+            Some((expected, hint)) => {
+                self.reject(count_error(name, expected, arguments.len()).advise(hint))
+            }
+            None => Some(()),
+        }
+    }
+
     pub(super) fn unknown_method<T>(&mut self, ty: TypeId, name: &ast::Name) -> Option<T> {
-        let known = self.receiver(ty).method_names();
+        let known = Vec::from_iter(self.receiver(ty).method_names());
         let function = self.names.function(&self.functions.module, &name.text);
         let call = function.map(|_| {
             format!(
@@ -488,7 +523,9 @@ impl Checker<'_> {
             None if self.names.is_date(ty) => self.how_to_call_on_date(&name.text),
             call => call,
         };
-        let hint = hint.or_else(|| self.names.near(name, known));
+        let hint = hint.or_else(|| self.names.near(name, known.iter().copied()));
+        let hint =
+            hint.or_else(|| Some(format!("its methods are `{}`", known.join("`, `")).into()));
         let error = self.unknown_member(&codes::UNKNOWN_METHOD, ty, "method", name);
         self.reject(error.advise(hint))
     }
@@ -527,6 +564,7 @@ fn foreign_signature(receiver: Receiver, name: &ast::Name, count: usize) -> Opti
     Some(match (receiver.unordered(), name.text.as_str(), count) {
         (Receiver::Map(..), "get", 2) => (1, get_or("use `.get_or(key, default)`")),
         (Receiver::List(_), "get", 2) => (1, get_or("use `.get_or(i, default)`")),
+        (Receiver::List(_), "pop", 1) => (0, "use `.pop_front()` for the first element, or `.remove(i)` for any other".into()),
         (Receiver::Decimal, "round", 0) => (1, "for a whole number, use `.round(0)`".into()),
         (Receiver::Float, "round", 1) => (
             0,

@@ -14,7 +14,7 @@ use Method::*;
 pub(super) enum Method {
     /// By a function in `prelude.pasc` that is named after the type and the method, such as `list_get`.
     Prelude,
-    /// By this generic function of the prelude, whose arguments all have the receiver's type.
+    /// By this generic function of the prelude.
     Generic(&'static str),
     /// By a native function, whose first argument is the receiver.
     Call(Native),
@@ -22,6 +22,10 @@ pub(super) enum Method {
     Unpack(Native),
     /// By a function of `std.decimal` that is named in the same way.
     OfDecimal,
+    /// By the function of `std.date` that has its name.
+    OfDate,
+    /// By a function in `prelude.pasc` that takes a regular expression.
+    Regex,
     /// By its own case in `method.rs`.
     Builtin,
     /// By its own case in `method.rs`. It changes the receiver, which must be a place.
@@ -37,6 +41,7 @@ const LIST: Table = &[
     ("is_empty", Builtin),
     ("contains", Builtin),
     ("push", Mutating),
+    ("append", Mutating),
     ("pop", Mutating),
     ("push_front", Mutating),
     ("pop_front", Mutating),
@@ -124,6 +129,9 @@ const ORDERED: Table = &[
 const ORDERED_SET: Table = &[("first", Prelude), ("last", Prelude), ("nth", Prelude)];
 
 const ORDERED_MAP: Table = &[
+    ("first", Prelude),
+    ("last", Prelude),
+    ("nth", Prelude),
     ("first_key", Prelude),
     ("last_key", Prelude),
     ("nth_key", Prelude),
@@ -138,6 +146,7 @@ const OPTION: Table = &[
     ("get_or", Prelude),
     ("map", Builtin),
     ("unwrap", Builtin),
+    ("unwrap_or", Generic("option_get_or")),
 ];
 
 const TEXT: Table = &[
@@ -152,8 +161,13 @@ const TEXT: Table = &[
     ("split", Prelude),
     ("replace", Call(Native::Replace)),
     ("repeat", Prelude),
-    ("to_upper", Call(Native::ToUpper)),
-    ("to_lower", Call(Native::ToLower)),
+    ("matches", Regex),
+    ("first_match", Regex),
+    ("captures", Regex),
+    ("to_upper", Call(Native::UnicodeUpper)),
+    ("to_lower", Call(Native::UnicodeLower)),
+    ("to_ascii_upper", Call(Native::ToUpper)),
+    ("to_ascii_lower", Call(Native::ToLower)),
     ("parse_int", Builtin),
     ("parse_float", Prelude),
     ("parse_hex", Prelude),
@@ -172,8 +186,8 @@ const BYTES: Table = &[
     ("find_last", Prelude),
     ("get", Prelude),
     ("repeat", Prelude),
-    ("to_upper", Call(Native::ToUpper)),
-    ("to_lower", Call(Native::ToLower)),
+    ("to_ascii_upper", Call(Native::ToUpper)),
+    ("to_ascii_lower", Call(Native::ToLower)),
     ("parse_int", Builtin),
     ("parse_float", Prelude),
     ("to_text", Call(Native::ToText)),
@@ -249,6 +263,17 @@ const DECIMAL: Table = &[
     ("to_float", OfDecimal),
 ];
 
+const DATE: Table = &[
+    ("to_text", Builtin),
+    ("unchecked", OfDate),
+    ("is_valid", OfDate),
+    ("weekday", OfDate),
+    ("midnight", OfDate),
+    ("local_midnight", OfDate),
+    ("add_days", OfDate),
+    ("add_months", OfDate),
+];
+
 /// The type of the value that a method is called on.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Receiver {
@@ -263,6 +288,7 @@ pub(super) enum Receiver {
     Int,
     Float,
     Decimal,
+    Date,
     Duration,
     Other,
 }
@@ -308,6 +334,7 @@ impl Receiver {
             Receiver::Int => ("int", &[INT, NUMBER]),
             Receiver::Float => ("float", &[FLOAT, NUMBER]),
             Receiver::Decimal => ("decimal", &[DECIMAL, NUMBER]),
+            Receiver::Date => ("date", &[DATE]),
             Receiver::Duration => ("duration", &[&[("to_text", Builtin)], NUMBER]),
             Receiver::Other => ("", &[&[("to_text", Builtin)]]),
         }
@@ -336,4 +363,9 @@ pub(super) fn is_mutating(name: &str) -> bool {
     [LIST, SET, MAP]
         .iter()
         .any(|table| table.contains(&(name, Mutating)))
+}
+
+/// Whether the method tells that a fraction is a `float`, because a `Decimal` lacks it.
+pub(super) fn is_only_for_floats(name: &str) -> bool {
+    Receiver::Float.method(name).is_some() && Receiver::Decimal.method(name).is_none()
 }

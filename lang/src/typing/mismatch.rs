@@ -102,7 +102,7 @@ impl Checker<'_> {
         };
         let has_duration = [left.ty, right.ty].contains(&basic.duration);
         if has_duration && (self.is_decimal(left.ty) || self.is_decimal(right.ty)) {
-            let hint = "divide the duration by a unit first, as in `rate * ((paid - due) / 1d)` for days, or `rate * (worked / 1s) / 3600` for hours";
+            let hint = "divide the duration by a unit first, as in `rate * ((paid - due) / 1d)` for days, or `rate * (worked div 1s) / 3600` for hours";
             return self.reject(self.mismatch(other.ty, wrong.ty, wrong.span).hint(hint));
         }
         if other.ty == basic.duration && wrong.ty == basic.float {
@@ -278,7 +278,7 @@ impl Checker<'_> {
             }
             _ if self.is_decimal(found) => return None,
             (Some(Type::Duration), Some(Type::Int)) => {
-                "add a unit, such as `5s` or `50ms`, or multiply by one: `n * 1s`"
+                "add the unit, such as `3d` for days, `2h`, `5m` or `30s`, or multiply by it: `n * 1d`"
             }
             (Some(&Type::List { element }), _) if element == found => {
                 "write a list: `[x]`; to add one element, use `.push(x)`"

@@ -4,6 +4,7 @@ use pasc_vm::types::TypeId;
 
 use super::checker::Checker;
 use super::scope::Region;
+use super::sketch::Sketch;
 use crate::source::Span;
 use crate::syntax::ast;
 use crate::typed::annotated::{Dropped, Note, Target};
@@ -30,18 +31,13 @@ impl Checker<'_> {
         }
     }
 
-    /// Notes the method call at `span`, which converts a value, unless `floor` then drops the fraction anyway.
-    pub(super) fn note_converting_call(&mut self, value: &Expr, target: Target, span: Span) {
-        if self.scope.floored != Some(span) {
-            self.note_conversion(value, target);
+    /// Notes a value whose sketch leaves a fraction open, now that it gets its default type.
+    pub(super) fn defaulted(&mut self, sketch: &Sketch, span: Span) -> Option<TypeId> {
+        let ty = self.default_type(sketch)?;
+        if sketch.has_fraction() {
+            self.note(Note::UntypedFraction(span, ty));
         }
-    }
-
-    /// Notes a record literal, if it is a `Date`.
-    pub(super) fn note_date(&mut self, ty: TypeId, fields: &[Expr], span: Span) {
-        if self.names.is_date(ty) {
-            self.note_outside_tests(Note::Date(fields.to_vec(), span));
-        }
+        Some(ty)
     }
 
     /// Notes the value, if any, of an expression that stands as a statement.

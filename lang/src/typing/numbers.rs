@@ -171,6 +171,7 @@ impl Checker<'_> {
         }
         if fraction.ty != decimal {
             *fraction = self.expr_of(literal, decimal)?;
+            self.note(Note::Exact(literal.span));
         }
         Some(true)
     }
@@ -252,7 +253,7 @@ impl Checker<'_> {
             self.wrong_count(name, expected, arguments.len(), None);
             return None;
         }
-        self.note_converting_call(&base, Target::Decimal, span);
+        self.note_conversion(&base, Target::Decimal);
         let given = [Given::Value(base)]
             .into_iter()
             .chain(arguments.iter().map(Given::Written));

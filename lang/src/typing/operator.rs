@@ -10,7 +10,7 @@ use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast::{self, BinaryOperator, UnaryOperator};
-use crate::typed::annotated::Note;
+use crate::typed::annotated::{Note, Target};
 use crate::typed::*;
 
 impl Checker<'_> {
@@ -101,6 +101,7 @@ impl Checker<'_> {
                 }
                 self.comparison(operator, left, right, span)?
             }
+            Op::WholeDiv => return self.whole_quotient(left, right, span),
             Op::Add | Op::Sub | Op::Mul | Op::Div | Op::Rem => {
                 return self.calculation(operator, left, right, hint, span);
             }
@@ -216,15 +217,35 @@ impl Checker<'_> {
             Op::Div if ty != basic.float => Arithmetic::Div,
             _ => self.arithmetic(operator, ty, span)?,
         };
-        if operator == Arithmetic::Div && written.iter().all(|it| self.is_flexible(it)) {
-            self.note_outside_tests(Note::Quotient {
-                dividend: left.clone(),
-                divisor: right.clone(),
-                span,
-            });
+        if operator == Arithmetic::Mul {
+            self.note_conversion(&left, Target::Product);
+            self.note_conversion(&right, Target::Product);
         }
+        let divisor = right.span;
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
-        Some(Expr::new(kind, ty, span))
+        let value = Expr::new(kind, ty, span);
+        if operator == Arithmetic::Div && ty == basic.int {
+            let between = written[0].span.after().to(written[1].span.before());
+            self.note(Note::Quotient { divisor, between });
+            if written.iter().all(|it| self.is_flexible(it)) {
+                self.note_outside_tests(Note::LiteralQuotient(value.clone()));
+            }
+        }
+        Some(value)
+    }
+
+    /// `left div right`
+    fn whole_quotient(&mut self, left: &ast::Expr, right: &ast::Expr, span: Span) -> Option<Expr> {
+        let basic = self.names.basic;
+        let left = self.expr(left, None)?;
+        if left.ty != basic.int && left.ty != basic.duration {
+            let hint = "`div` divides two `int`s or two durations; for other numbers, write `(a / b).to_int()`";
+            self.bad_operand(BinaryOperator::WholeDiv, left.ty, span, hint);
+            return None;
+        }
+        let right = self.expr_of(right, left.ty)?;
+        let kind = ExprKind::Arithmetic(Arithmetic::Div, left.into(), right.into());
+        Some(Expr::new(kind, basic.int, span))
     }
 
     /// Reports `*` on a text, bytes or a list, which repeats the value in other languages.
@@ -339,9 +360,6 @@ impl Checker<'_> {
                 "maps and sets can be compared only with `==` and `!=`",
             );
             return None;
-        }
-        if !orders && left.is_local_or_field() && right.is_local_or_field() {
-            self.note(Note::Equality(left.ty));
         }
         let (left, right) = (self.compared(left).into(), self.compared(right).into());
         Some(match operator {

@@ -1,7 +1,7 @@
 //! Ranges of ordered maps and sets, and the methods that pick a key.
 //!
 //! As a value, a range is a comprehension that copies a window of the collection. A loop, and a further range method, take
-//! the window out of that comprehension instead, so they copy nothing.
+//! the window out of that comprehension instead, so they copy nothing. So does `nearest.rs`.
 
 use pasc_vm::types::{Type, TypeId};
 
@@ -151,7 +151,7 @@ impl Checker<'_> {
 
 /// The collection and the window of a range; any other value with the whole window. Among method calls, only ranges give a
 /// comprehension of a set or map.
-fn opened(value: Expr, is_call: bool) -> (Expr, Window) {
+pub(super) fn opened(value: Expr, is_call: bool) -> (Expr, Window) {
     match value.kind {
         ExprKind::MapComprehension {
             clause:

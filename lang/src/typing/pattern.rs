@@ -404,7 +404,12 @@ impl Checker<'_> {
                 "the value is `{}`, not an option",
                 self.type_name(part.ty())
             );
-            self.report(Diagnostic::new(&codes::BAD_PATTERN, span, message));
+            let hint = if part.ty() == self.names.basic.bool {
+                "`remove` and `matches` only say yes or no; to get the value, use `.pop(key)` on a map, or `.first_match(pattern)` on a text"
+            } else {
+                "use the value as it is; for an entry that may be missing, use `.get(key)`"
+            };
+            self.report(Diagnostic::new(&codes::BAD_PATTERN, span, message).hint(hint));
             if let Some((inner, _)) = inner {
                 self.declare_names(inner);
             }

@@ -114,7 +114,7 @@ impl Checker<'_> {
         if let Content::Part(original) = local.content {
             let original = self.source.slice(original).replace(".get_or(", ".entry(");
             return Some(format!(
-                "`{name}` is a copy, so change `{original}` itself; to change only the copy, declare it with `var` instead of `let`"
+                "`{name}` is a copy, so change `{original}` itself; to change only the copy, write `var {name} = ….copy()`"
             ));
         }
         let function = self.functions.instances[self.functions.current?.0].declared;

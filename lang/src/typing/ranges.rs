@@ -54,7 +54,7 @@ impl Checker<'_> {
         let [value, from, to] = operands;
         let hint = if self.is_flexible(value) {
             let common = self.common_sketch(operands);
-            self.default_type(&common)
+            self.defaulted(&common, value.span)
         } else {
             None
         };

@@ -94,6 +94,13 @@ impl Sketch {
         }
     }
 
+    pub(super) fn has_fraction(&self) -> bool {
+        match self {
+            Sketch::Made(_, parts) => parts.iter().any(Sketch::has_fraction),
+            other => *other == Sketch::Fraction,
+        }
+    }
+
     pub(super) fn has_failed(&self) -> bool {
         match self {
             Sketch::Made(_, parts) => parts.iter().any(Sketch::has_failed),

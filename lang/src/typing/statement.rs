@@ -14,7 +14,7 @@ use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::PRELUDE;
 use crate::source::Span;
 use crate::syntax::ast;
-use crate::typed::annotated::{Content, Note};
+use crate::typed::annotated::{Content, Note, Target};
 use crate::typed::behaviour::jumps;
 use crate::typed::conditions::unless;
 use crate::typed::*;
@@ -273,16 +273,13 @@ impl Checker<'_> {
 
     fn content(&self, value: &Expr) -> Content {
         match &value.kind {
-            ExprKind::ListComprehension { item, clause }
-                if let (ExprKind::Local(index), Source::Values(values)) =
-                    (&item.kind, &clause.source)
-                    && clause.key == Some(*index)
-                    && matches!(self.types().get(values.ty), Some(Type::List { .. })) =>
-            {
-                Content::Indices
-            }
             ExprKind::Field(base, _) | ExprKind::Index(base, _) | ExprKind::GetOr(base, ..)
                 if self.is_changeable(base) =>
+            {
+                Content::Part(value.span)
+            }
+            ExprKind::Block(block)
+                if self.scope.added_keys.contains(&value.span) && block.value.is_some() =>
             {
                 Content::Part(value.span)
             }
@@ -325,6 +322,7 @@ impl Checker<'_> {
         if place.ty == basic.duration && scales {
             let value = self.expr_of(value, basic.int)?;
             let operator = if operator == Some(ast::BinaryOperator::Mul) {
+                self.note_conversion(&value, Target::Product);
                 Arithmetic::Mul
             } else {
                 Arithmetic::Div
@@ -349,6 +347,10 @@ impl Checker<'_> {
             Some(operator) => {
                 let operator = self.arithmetic(operator, place.ty, span)?;
                 let value = value?;
+                if operator == Arithmetic::Mul {
+                    self.note_conversion(&place.value(), Target::Product);
+                    self.note_conversion(&value, Target::Product);
+                }
                 if matches!(operator, Arithmetic::JoinLists(_))
                     && (self.has_entry(&place) || !is_pushed(&place, &value))
                 {

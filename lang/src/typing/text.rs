@@ -9,11 +9,11 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, codes};
+use crate::diagnostics::{Diagnostic, Edit, codes};
 use crate::resolve::{DATE, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast::{self, Align, Format, Notation};
-use crate::typed::annotated::Target;
+use crate::typed::annotated::{Note, Target};
 use crate::typed::*;
 
 /// The most places of a `float`, as in its native function.
@@ -48,6 +48,11 @@ impl Checker<'_> {
             let Some(value) = values.get(index) else {
                 continue;
             };
+            if matches!(value.kind, ast::ExprKind::Int(_))
+                && self.source.slice(value.span).starts_with(char::is_numeric)
+            {
+                self.note_outside_tests(Note::InsertedNumber(value.span));
+            }
             match self.expr(value, None).and_then(|value| self.as_text(value)) {
                 Some(value) => parts.push(value),
                 None => complete = false,
@@ -57,6 +62,36 @@ impl Checker<'_> {
             .into_iter()
             .reduce(|left, right| self.joined_texts(left, right, span))?;
         complete.then_some(whole)
+    }
+
+    /// Reports `to_lower` or `to_upper` on bytes. It goes on with the method for ASCII, so that one check finds all such calls.
+    pub(super) fn case_of_bytes(
+        &mut self,
+        base: Expr,
+        name: &ast::Name,
+        arguments: &[ast::Expr],
+        span: Span,
+    ) -> Option<Expr> {
+        let text = name.text.replace("to_", "to_ascii_");
+        let hint = format!(
+            "bytes have no encoding, so use `.{text}()`; for all letters, convert them with `.to_text()` first"
+        );
+        let error = self.unknown_member(&codes::UNKNOWN_METHOD, base.ty, "method", name);
+        self.report(
+            error
+                .hint(hint)
+                .confirmed_by(Edit::Confirm(vec![(name.span, text.clone())])),
+        );
+        self.method_of(
+            base,
+            &ast::Name {
+                text,
+                span: name.span,
+            },
+            arguments,
+            None,
+            span,
+        )
     }
 
     /// A value as `"{value}"` inserts it.

@@ -48,7 +48,7 @@ fn with_tables(size: usize, body: &str, more_state: &str) -> Program {
         state {{ out: int = rates[0], {more_state} }}
         message Run
         on Run {{ {body} }}
-        on upgrade {{ out = 100 * rates[16] }}"
+        on upgrade {{ out = 100 * rates[16] }} // intended: E0520"
     );
     program(
         &SourceFile::new("main.pasc", main).with_modules(vec![SourceFile::new("lib.pasc", lib)]),

@@ -50,7 +50,7 @@ const VISIBLE: &[&str] = &[
     "lists[2] = lists[0]",
     "jobs.push(jobs[0])",
     "done.push(Entry { items: xs })",
-    "var items = [1]; items.push(2); items = xs; out = items.len()",
+    "var items = [1]; out = items.len(); items = xs; out = items.len()",
     "let old = buffer; buffer += \"x\"; out = old.len()",
     "for k in counts { counts[k + n] = 0 }",
     "for x in xs { xs.push(x) }",

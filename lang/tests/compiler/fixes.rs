@@ -33,7 +33,10 @@ fn a_fix_covers_exactly_the_code_that_is_wrong() {
         ("xs[n]--", "xs[n] -= 1"),
         ("debug('a b')", "debug(\"a b\")"),
         ("total = xs.get(n, 0)", "total = xs.get_or(n, 0)"),
-        ("let mut k = n; k += 1", "var k = n; k += 1"),
+        (
+            "let mut k = n; k += 1; total = k",
+            "var k = n; k += 1; total = k",
+        ),
     ];
     for (wrong, right) in cases {
         assert_eq!(fixed(&program(wrong)), [program(right).text], "{wrong}");

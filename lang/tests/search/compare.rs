@@ -104,8 +104,18 @@ pub(crate) fn compare(
     inputs: &[String],
     builds: Builds,
 ) -> Result<Tally, Difference> {
+    compare_with(source, source, inputs, builds)
+}
+
+/// The same for a program that should do what another `source` does.
+pub(crate) fn compare_with(
+    compiled: &SourceFile,
+    source: &SourceFile,
+    inputs: &[String],
+    builds: Builds,
+) -> Result<Tally, Difference> {
     catching_panics(|| {
-        let programs = compile(source, builds)?;
+        let programs = compile(compiled, builds)?;
         let trees = trees(&with_test(source, inputs))?;
         let transcript = run_test(&trees, tests(&trees).last().unwrap(), "process", BUDGET);
         replay_all(&programs, &transcript, false)

@@ -85,10 +85,7 @@ impl Shown {
     ) -> Vec<Diagnostic> {
         let mut found = found.to_vec();
         drop_unused_in_shared(path, source, &mut found);
-        // Only the main file decides the order of handlers in different files.
-        let is_about_order =
-            |it: &Diagnostic| it.code == &codes::HANDLER_UNREACHABLE && !it.labels.is_empty();
-        if found.iter().any(is_about_order) && is_module(path, source) {
+        if is_wrongly_blamed(path, source, &found) {
             found.retain(|found| !is_about_order(found));
         }
         found.retain(|found| {
@@ -104,6 +101,34 @@ impl Shown {
             ))
         });
         found
+    }
+}
+
+fn is_about_order(found: &Diagnostic) -> bool {
+    found.code == &codes::HANDLER_UNREACHABLE && !found.labels.is_empty()
+}
+
+/// Whether a module, checked on its own, has an error about the order of handlers in different files. Only the main file decides that.
+fn is_wrongly_blamed(path: &Path, source: &SourceFile, found: &[Diagnostic]) -> bool {
+    found.iter().any(is_about_order) && is_part(path, source)
+}
+
+pub(crate) fn is_part(path: &Path, source: &SourceFile) -> bool {
+    !source.modules.is_empty() && (is_test_file(path) || is_module(path, source))
+}
+
+/// Compiles a file that may be a module. Only then does it pay for finding out whether it is one.
+pub(crate) fn compile_part<T>(
+    path: &Path,
+    source: &mut SourceFile,
+    compile: impl Fn(&SourceFile) -> Result<T, Vec<Diagnostic>>,
+) -> Result<T, Vec<Diagnostic>> {
+    match compile(source) {
+        Err(found) if is_wrongly_blamed(path, source, &found) => {
+            source.is_part = true;
+            compile(source)
+        }
+        result => result,
     }
 }
 

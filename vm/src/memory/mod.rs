@@ -16,6 +16,7 @@ pub(crate) mod held;
 mod instances;
 pub(crate) mod local;
 pub(crate) mod merge;
+pub(crate) mod patterns;
 #[cfg(pasc_threaded)]
 mod quick;
 pub(crate) mod recent;

@@ -4,6 +4,7 @@ use super::delta::Delta;
 use super::fuel::Fuel;
 use super::instances::Instances;
 use super::local::LocalMemory;
+use super::patterns::Patterns;
 use super::view::View;
 use crate::base::error::ErrorPlace;
 use crate::seam::touch;
@@ -49,6 +50,7 @@ pub(crate) struct Work {
     /// Whether the program has the mark of `program/appends.rs`.
     pub(crate) appends_in_attempts: bool,
     pub(crate) instances: Instances,
+    pub(crate) patterns: Patterns,
     /// Whether a float has been calculated in this region without a check of the rounding mode.
     #[cfg(pasc_threaded)]
     pub(crate) has_rounded: bool,
@@ -75,6 +77,7 @@ impl Work {
             keeps_released_layout: false,
             appends_in_attempts: false,
             instances: Instances::default(),
+            patterns: Patterns::default(),
             #[cfg(pasc_threaded)]
             has_rounded: false,
         }

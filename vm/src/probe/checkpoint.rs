@@ -75,6 +75,7 @@ fn copy_work(this: &mut Work, that: &Work) {
         error_place,
         reason,
         instances,
+        patterns,
     } = this;
     let (calls, other) = (&mut local.calls, &that.local.calls);
     calls.words.clone_from(&other.words);
@@ -108,6 +109,7 @@ fn copy_work(this: &mut Work, that: &Work) {
     *error_place = that.error_place;
     reason.clone_from(&that.reason);
     instances.end_message();
+    *patterns = Default::default();
 }
 
 /// Whether two lanes are the same in everything that a later message could read; without `constants`

@@ -108,6 +108,7 @@ impl Visit for Work {
             keeps_released_layout: _,
             appends_in_attempts: _,
             instances: _,
+            patterns: _,
         } = self;
         local.visit(v);
         v.slice("attempts", attempts);

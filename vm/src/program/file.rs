@@ -64,8 +64,7 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let is_recent = program.calls(Native::FailWith)
         || program.prebuilt().next().is_some()
         || program.migrations_record().is_some();
-    let marks = Marks::of(program);
-    let version = if marks.quotes_dates || marks.quotes_by_default {
+    let version = if is_after_format_9(program) {
         VERSION
     } else if is_after_format_8(program) {
         FORMAT_9
@@ -84,6 +83,14 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     } else {
         Ok(bytes)
     }
+}
+
+fn is_after_format_9(program: &Program) -> bool {
+    let marks = Marks::of(program);
+    let mut natives = program
+        .native_calls()
+        .filter_map(|(_, id)| Native::from_number(id.0));
+    marks.quotes_dates || marks.quotes_by_default || natives.any(Native::is_after_format_9)
 }
 
 fn is_after_format_8(program: &Program) -> bool {

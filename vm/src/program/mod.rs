@@ -18,6 +18,7 @@ pub mod marks;
 pub mod migrations;
 pub mod natives;
 pub mod packing;
+pub mod pattern;
 mod prebuilt;
 mod released;
 pub mod signature;

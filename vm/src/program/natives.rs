@@ -147,6 +147,11 @@ macro_rules! native_table {
             195 FindFromEnd(Str, Str) -> Int = string::find_from_end, "like `find_last`, but costs only the bytes from that index on";
             196 Repeat(Str, Int) -> Str = string::repeat, "the string this many times; empty unless the number is positive";
             197 ShareAsBytes(Str) -> Bytes = slices::share_as_bytes, "like `to_bytes`, but repeated calls share one copy of a long string of the state";
+            208 UnicodeUpper(Text) -> Text = case::unicode_upper, "the text with all its letters in upper case";
+            209 UnicodeLower(Text) -> Text = case::unicode_lower, "the text with all its letters in lower case";
+            210 IsMatch(Text, Text) -> Int = pattern::is_match, "1 if the pattern matches somewhere in the text, 0 if not, and -1 if it is invalid";
+            211 Captures(Text, Text) -> Bytes = pattern::captures, "the bounds of the first match and of each group, as 8 little-endian bytes each; empty without a match, and one byte if the pattern is invalid";
+            212 PatternError(Text) -> Text = pattern::pattern_error, "why the pattern is invalid; empty if it is valid";
         }
     };
 }
@@ -193,6 +198,11 @@ macro_rules! natives {
 native_table!(natives);
 
 impl Native {
+    /// Whether 0.1.4 lacks it.
+    pub(crate) fn is_after_format_9(self) -> bool {
+        matches!(self as u32, 208..FIRST_EXTENSION)
+    }
+
     /// Whether 0.1.2 lacks it.
     pub(crate) fn is_after_format_7(self) -> bool {
         matches!(self as u32, 20 | 148..FIRST_EXTENSION)

@@ -52,6 +52,10 @@ impl Ancestry {
         let (mut lineage, mut version) = (self.0.clone(), Version::of(program));
         (version.level, version.upgrades) = (self.current().level, self.current().upgrades);
         lineage.advance(program, version);
+        // Loading a dump must not make the choice that a deploy asks for.
+        if self.0.case.may_split_keys(program) {
+            lineage.case = self.0.case;
+        }
         Schema::with(program, lineage)
     }
 }

@@ -1,6 +1,7 @@
 //! What a state remembers of the programs that it has belonged to. It follows the types in a snapshot, where earlier releases
 //! ignore it.
 
+use super::letter_case::LetterCase;
 use crate::program::host_value::Value;
 use crate::program::types::{Field, TypeId, TypeTable, continue_hash, hash_bytes};
 use crate::program::{FieldDefault, Flag, Program};
@@ -11,6 +12,8 @@ use std::collections::{BTreeMap, BTreeSet};
 pub(super) const FORMAT: u8 = 1;
 /// The first byte of the fields that follow the rest of a lineage. Releases that do not know them ignore them.
 const CHANGES_FORMAT: u8 = 1;
+/// The same for the field that follows those.
+const CASE_FORMAT: u8 = 1;
 const MAX_VERSIONS: usize = 1_000;
 /// The names of a service's own variables and files begin with this.
 const OWN: &str = "pasc_";
@@ -52,6 +55,9 @@ pub(super) struct Lineage {
     /// The variables that a version has dropped. If a later one has declared one again, that `drop` was not meant for its data.
     #[serde(skip)]
     pub(super) dropped: BTreeSet<String>,
+    /// That of the current version.
+    #[serde(skip)]
+    pub(super) case: LetterCase,
 }
 
 /// Whether pasc has added this one to the variables of a program.
@@ -113,17 +119,18 @@ impl Version {
 impl Lineage {
     /// Fails only without memory.
     pub(super) fn to_bytes(&self) -> Vec<u8> {
-        let bytes = match self.changed.is_empty() && self.dropped.is_empty() {
-            true => postcard::to_stdvec(self),
-            false => postcard::to_stdvec(&(self, CHANGES_FORMAT, &self.changed, &self.dropped)),
-        };
-        bytes.unwrap_or_default()
+        let changes = (CHANGES_FORMAT, &self.changed, &self.dropped);
+        postcard::to_stdvec(&(self, changes, CASE_FORMAT, self.case)).unwrap_or_default()
     }
 
     pub(super) fn from_bytes(bytes: &[u8]) -> Option<Lineage> {
         let (mut lineage, rest): (Lineage, _) = postcard::take_from_bytes(bytes).ok()?;
         if let [CHANGES_FORMAT, changed @ ..] = rest {
-            (lineage.changed, lineage.dropped) = postcard::from_bytes(changed).ok()?;
+            let (changes, rest) = postcard::take_from_bytes(changed).ok()?;
+            (lineage.changed, lineage.dropped) = changes;
+            if let [CASE_FORMAT, case @ ..] = rest {
+                lineage.case = postcard::from_bytes(case).ok()?;
+            }
         }
         Some(lineage)
     }
@@ -208,6 +215,7 @@ impl Lineage {
             }
             self.migrations.insert(step.number, step.name);
         }
+        self.case = LetterCase::of(program);
         self.defaults = program
             .lifetime
             .defaults

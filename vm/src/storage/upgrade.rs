@@ -4,6 +4,7 @@
 //! variable and which migrations run, or why the program cannot take the state over. `docs/operating/deploying-programs.md` has the rules.
 
 pub use super::ancestry::Ancestry;
+use super::letter_case;
 pub use super::lineage::is_own_variable;
 use super::lineage::{Lineage, Version, follows_released_rules};
 pub use super::losses::Loss;
@@ -390,6 +391,12 @@ impl<'p> Planner<'p> {
             .filter(|it| find(self.old.variables(), &it.name).is_none());
         plan.variables
             .extend(new.map(|it| (it.name.clone(), Fate::New)));
+        if unknown != Unknown::Discarded
+            && self.lineage.case.may_split_keys(self.program)
+            && !plan.steps().any(letter_case::is_choice)
+        {
+            problems.push(letter_case::refusal(plan.lineage.done() + 1));
+        }
         if problems.is_empty() {
             (plan.losses, problems) = self.count_losses(&plan);
         }

@@ -87,7 +87,7 @@ pub(super) fn watch_parts(
     Some(())
 }
 
-fn bodies(module: &mut Module) -> impl Iterator<Item = &mut Body> {
+pub(super) fn bodies(module: &mut Module) -> impl Iterator<Item = &mut Body> {
     let handlers = module.handlers.iter_mut();
     let handlers = handlers.flat_map(|it| it.guard.iter_mut().chain([&mut it.body]));
     let initial = module.state.iter_mut().flat_map(|it| &mut it.initial);

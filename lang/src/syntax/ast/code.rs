@@ -335,6 +335,8 @@ pub enum BinaryOperator {
     Mul,
     /// `/`
     Div,
+    /// `div`
+    WholeDiv,
     /// `%`
     Rem,
     /// `==`
@@ -367,6 +369,7 @@ impl BinaryOperator {
             BinaryOperator::Sub => "-",
             BinaryOperator::Mul => "*",
             BinaryOperator::Div => "/",
+            BinaryOperator::WholeDiv => "div",
             BinaryOperator::Rem => "%",
             BinaryOperator::Equal => "==",
             BinaryOperator::NotEqual => "!=",

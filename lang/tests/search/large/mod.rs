@@ -14,10 +14,11 @@ use std::sync::Mutex;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use pasc_lang::{Diagnostic, SourceFile, codes};
+use pasc_lang::testing::Extras;
+use pasc_lang::{Diagnostic, Options, SourceFile, codes};
 use pasc_vm::instructions::{Instruction, Opcode, Word};
 
-use crate::compare::{Builds, Difference, Kind, Tally, compare, with_test};
+use crate::compare::{Builds, Difference, Kind, Tally, compare, compare_with, with_test};
 use program::{Case, generate};
 
 /// Unoptimised Rust is several times slower.
@@ -225,9 +226,15 @@ fn formatting_a_generated_program_changes_neither_it_nor_its_code() {
         };
         // This leaves out `debug`, whose code has the number of its line.
         let code = |case: &Case| {
-            pasc_lang::compile(&case.source())
-                .ok()
-                .map(|it| it.program.code)
+            let extras = Extras {
+                is_lenient: true,
+                ..Extras::default()
+            };
+            let compiled = pasc_lang::compile_with(&case.source(), || Options {
+                extras,
+                ..Options::default()
+            });
+            compiled.ok().map(|it| it.program.code)
         };
         let case = case_of(seed);
         let once = format(&case);
@@ -255,4 +262,26 @@ fn generated_programs_make_the_compiler_elide_copies() {
         }
     }
     panic!("never generated: {missing:?}");
+}
+
+#[test]
+fn a_fixed_program_compiles_and_does_what_it_did() {
+    let mut places = 0;
+    for seed in 0..PROGRAMS / 6 {
+        let case = case_of(seed);
+        let fixed = pasc_lang::fix(&case.source());
+        places += fixed.places.len();
+        let errors = pasc_lang::check(&fixed.source).err().unwrap_or_default();
+        let is_left = |it: &Diagnostic| it.is_error() && it.code != &codes::TOO_MANY_REGISTERS;
+        assert!(!errors.iter().any(is_left), "seed {seed}: {errors:?}");
+        if let Err(difference) = compare_with(
+            &fixed.source,
+            &case.source(),
+            &case.inputs,
+            Builds::Optimised,
+        ) {
+            assert!(difference.is_too_large(), "seed {seed}: {difference}");
+        }
+    }
+    assert!(places > 0);
 }

@@ -13,7 +13,7 @@ use super::operators::binary;
 use super::places::{Reach, Step};
 use super::process::Evaluator;
 use super::value::Value;
-use super::{Result, Stop, collections, decimals, formats, scalars};
+use super::{Result, Stop, collections, dates, decimals, formats, scalars};
 
 /// The default of the limit `call_depth` is 1,000, but some methods are calls too.
 const MAX_CALL_DEPTH: usize = 900;
@@ -76,6 +76,14 @@ impl<'p> Evaluator<'p> {
         if self.depth > MAX_CALL_DEPTH {
             return Err(Stop::Unspecified("deep recursion"));
         }
+        self.in_frame(module, locals, |this| this.body(&function.body))
+    }
+
+    fn date_function(&mut self, name: &'p str, arguments: Vec<Value>) -> Result {
+        let ((module, _), _) = self.declared.records["Date"];
+        let (_, function) = self.function_of(module, name).unwrap();
+        let names = function.parameters.iter().map(|it| it.name.text.as_str());
+        let locals = names.zip(arguments.into_iter().map(Local::Value)).collect();
         self.in_frame(module, locals, |this| this.body(&function.body))
     }
 
@@ -223,12 +231,15 @@ impl<'p> Evaluator<'p> {
             let reach = match name {
                 "clear" | "pop_front" | "push_front" => Reach::All,
                 "pop" if is_list => Reach::From(length - 1),
-                "push" | "extend" if is_list => Reach::From(length),
+                "push" | "append" | "extend" if is_list => Reach::From(length),
                 _ if is_list => Reach::From(arguments[0].int()),
                 _ => Reach::Keys(&keys),
             };
             self.note_replaced(&place, &reach);
             return Ok(result);
+        }
+        if name == "unchecked" {
+            return self.unchecked(base);
         }
         let base = self.expr(base)?;
         if let [
@@ -261,6 +272,9 @@ impl<'p> Evaluator<'p> {
                 return Err(self.failed_assertion(Some("the option is `none`")));
             }
             ("unwrap", Value::Compound(_, content)) => content[0].clone(),
+            _ if dates::is_date(&base) => {
+                self.date_function(name, [vec![base], arguments].concat())?
+            }
             _ if name == "to_decimal" || decimals::is_decimal(&base) => {
                 decimals::method(&base, name, &arguments)?
             }

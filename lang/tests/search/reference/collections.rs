@@ -6,8 +6,9 @@ use super::Result;
 use super::value::{Map, Value};
 
 /// The methods that change the variable that they are called on.
-pub(super) const CHANGING: [&str; 10] = [
+pub(super) const CHANGING: [&str; 11] = [
     "push",
+    "append",
     "pop",
     "push_front",
     "pop_front",
@@ -33,7 +34,7 @@ fn change_list(items: &mut Vec<Value>, name: &str, arguments: &[Value]) -> Resul
         ("pop", []) => return Ok(Value::option(items.pop())),
         ("pop_front", []) => return Ok(Value::option((len > 0).then(|| items.remove(0)))),
         ("remove", [at]) => return Ok(items.remove(at.index(len)?)),
-        ("push", [item]) => items.push(item.clone()),
+        ("push" | "append", [item]) => items.push(item.clone()),
         ("push_front", [item]) => items.insert(0, item.clone()),
         ("insert", [at, item]) => items.insert(at.index(len + 1)?, item.clone()),
         ("truncate", [kept]) => items.truncate(kept.index(usize::MAX)?),
@@ -121,6 +122,13 @@ pub(super) fn of_map(map: &Map, name: &str, arguments: &[Value]) -> Value {
     let keep =
         |wanted: &dyn Fn(&Value) -> bool| with(entries().filter(|it| wanted(&it.0)).collect());
     let has = |map: &Map, key: &Value| map.position(key).is_some();
+    let picked = |at: usize| {
+        Value::option(entries().nth(at).map(|entry| match entry {
+            (key, Value::Nothing) => key,
+            (key, _) if name.ends_with("_key") => key,
+            (key, value) => Value::tuple(vec![key, value]),
+        }))
+    };
     let count = |count: &Value| count.int().max(0) as usize;
     match (name, arguments) {
         ("contains" | "contains_key", [key]) => Value::Bool(has(map, key)),
@@ -138,11 +146,9 @@ pub(super) fn of_map(map: &Map, name: &str, arguments: &[Value]) -> Value {
             change_map(&mut union, "extend", arguments);
             Value::Map(union)
         }
-        ("first" | "first_key", []) => Value::option(map.keys().next()),
-        ("last" | "last_key", []) => Value::option(map.keys().last()),
-        ("nth" | "nth_key", [at]) => {
-            Value::option(at.index(usize::MAX).ok().and_then(|at| map.keys().nth(at)))
-        }
+        ("first" | "first_key", []) => picked(0),
+        ("last" | "last_key", []) => picked(map.entries.len().wrapping_sub(1)),
+        ("nth" | "nth_key", [at]) => picked(at.index(usize::MAX).unwrap_or(usize::MAX)),
         ("element_after" | "key_after", [key]) => {
             Value::option(map.position(key).and_then(|at| map.keys().nth(at + 1)))
         }
@@ -164,7 +170,7 @@ pub(super) fn of_option(content: &[Value], name: &str, arguments: &[Value]) -> V
     match (name, arguments) {
         ("is_some", []) => Value::Bool(!content.is_empty()),
         ("is_none", []) => Value::Bool(content.is_empty()),
-        ("get_or", [default]) => content.first().unwrap_or(default).clone(),
+        ("get_or" | "unwrap_or", [default]) => content.first().unwrap_or(default).clone(),
         _ => panic!("options have no method `{name}`"),
     }
 }

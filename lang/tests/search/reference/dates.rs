@@ -29,6 +29,10 @@ pub(super) fn difference(left: &Value, right: &Value) -> Result {
     Ok(Value::Duration((days(left)? - days(right)?) * DAY_MICROS))
 }
 
+pub(super) fn exists(date: &Value) -> bool {
+    days(date).is_ok()
+}
+
 /// The number of a day, by adding up the years and months before it.
 fn days(date: &Value) -> Result<i64> {
     let [year, month, day] = [0, 1, 2].map(|at| date.parts().1[at].int());

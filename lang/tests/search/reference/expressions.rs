@@ -141,10 +141,10 @@ impl<'p> Evaluator<'p> {
                 let parts = self.all(parts.as_deref().unwrap_or_default())?;
                 Value::variant(format!("{of}.{}", name.text), number, parts)
             }
-            ExprKind::Literal(literal) => self.record(literal)?,
-            ExprKind::Update(_, base, fields) => {
-                let base = self.expr(base)?;
-                self.with_fields(base, fields)?
+            ExprKind::Literal(_) | ExprKind::Update(..) => {
+                let record = self.unchecked(expr)?;
+                self.check_date(&record, expr)?;
+                record
             }
             ExprKind::List(items) => Value::list(self.all(items)?),
             ExprKind::ListComprehension(item, clause) => {
@@ -165,16 +165,62 @@ impl<'p> Evaluator<'p> {
         })
     }
 
+    /// The value of an expression, even if it is the literal of a date that does not exist.
+    pub(super) fn unchecked(&mut self, expr: &'p Expr) -> Result {
+        let (name, base, fields) = match &expr.kind {
+            ExprKind::Literal(literal) => return self.record(literal),
+            ExprKind::Update(name, base, fields) => (name, base, fields),
+            _ => return self.expr(expr),
+        };
+        let mut record = self.expr(base)?;
+        if let Some(name) = name {
+            let (shape, values) = record.parts();
+            let shared: Vec<_> = shape
+                .fields
+                .iter()
+                .cloned()
+                .zip(values.iter().cloned())
+                .collect();
+            record = self.defaults(&name.text)?;
+            if let Value::Compound(shape, parts) = &mut record {
+                for (field, value) in shared {
+                    if let Some(at) = shape.fields.iter().position(|it| *it == field) {
+                        Rc::make_mut(parts)[at] = value;
+                    }
+                }
+            }
+        }
+        self.with_fields(record, fields)
+    }
+
+    /// Only the compiler checks a date that is made of literals, and it lets tests have an impossible one.
+    fn check_date(&mut self, record: &Value, written: &Expr) -> Result<()> {
+        let is_constant = matches!(&written.kind, ExprKind::Literal(it) if it.fields.iter().all(|field| matches!(field.1.kind, ExprKind::Int(_))));
+        if !dates::is_date(record)
+            || is_constant
+            || self.trees.files[self.module].is_library
+            || dates::exists(record)
+        {
+            return Ok(());
+        }
+        let [year, month, day] = [0, 1, 2].map(|at| record.parts().1[at].int());
+        Err(self.failed_assertion(Some(&format!("there is no date {year}-{month}-{day}"))))
+    }
+
     /// A record literal. The fields that it leaves out get their defaults, or `Nothing` if they have none.
     pub(super) fn record(&mut self, literal: &'p Literal) -> Result {
-        let ((module, record), shape) =
-            self.declared.records[self.declared.real(&literal.name.text)].clone();
+        let defaults = self.defaults(&literal.name.text)?;
+        self.with_fields(defaults, &literal.fields)
+    }
+
+    fn defaults(&mut self, name: &'p str) -> Result {
+        let ((module, record), shape) = self.declared.records[self.declared.real(name)].clone();
         let defaults = record.fields.iter().map(|field| {
             let value = self.in_frame(module, Vec::new(), |it| it.optional(field.value.as_ref()));
             Ok(value?.unwrap_or(Value::Nothing))
         });
         let defaults = Rc::new(defaults.collect::<Result<_>>()?);
-        self.with_fields(Value::Compound(shape, defaults), &literal.fields)
+        Ok(Value::Compound(shape, defaults))
     }
 
     fn with_fields(&mut self, mut record: Value, fields: &'p [(Name, Expr)]) -> Result {

@@ -156,7 +156,11 @@ impl<'p> Evaluator<'p> {
         }
     }
 
-    fn function_of(&self, module: usize, name: &'p str) -> Option<InModule<'p, Function>> {
+    pub(super) fn function_of(
+        &self,
+        module: usize,
+        name: &'p str,
+    ) -> Option<InModule<'p, Function>> {
         Some((module, self.declared.functions.get(&(module, name))?))
     }
 

@@ -33,18 +33,20 @@ pub(super) fn binary(operator: BinaryOperator, left: Value, right: Value) -> Res
         (Mul, Float(a), Float(b)) => Value::float(a * b)?,
         (Div, Float(a), Float(b)) => Value::float(a / b)?,
         (Rem, Float(a), Float(b)) => Value::float(a % b)?,
-        (_, Int(a), Int(b)) | (Div, Duration(a), Duration(b)) => Int(integer(operator, *a, *b)?),
+        (_, Int(a), Int(b)) | (Div | WholeDiv, Duration(a), Duration(b)) => {
+            Int(integer(operator, *a, *b)?)
+        }
         _ => Duration(integer(operator, left.int(), right.int())?),
     })
 }
 
 fn integer(operator: BinaryOperator, a: i64, b: i64) -> Result<i64> {
     let result = match operator {
-        Div | Rem if b == 0 => return Err(ErrorCode::DivisionByZero.into()),
+        Div | WholeDiv | Rem if b == 0 => return Err(ErrorCode::DivisionByZero.into()),
         Add => a.checked_add(b),
         Sub => a.checked_sub(b),
         Mul => a.checked_mul(b),
-        Div => a.checked_div(b),
+        Div | WholeDiv => a.checked_div(b),
         Rem => a.checked_rem(b),
         _ => panic!("`{}` is not arithmetic", operator.sign()),
     };

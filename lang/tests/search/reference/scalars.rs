@@ -2,9 +2,9 @@
 
 use pasc_vm::error::ErrorCode::*;
 
-use super::Result;
 use super::operators::negate;
 use super::value::Value::{self, *};
+use super::{Result, Stop};
 
 pub(super) fn method(base: &Value, name: &str, arguments: &[Value]) -> Result {
     match base {
@@ -106,8 +106,13 @@ fn of_string(base: &Value, name: &str, arguments: &[Value]) -> Result {
         ("find_last", [part]) => Value::option((0..=end).rfind(|at| occurs(part, *at)).map(Int)),
         ("get", [at]) => Value::option(at.index(bytes.len()).ok().map(|at| Int(bytes[at].into()))),
         ("repeat", [times]) => base.like(&bytes.repeat(times.int().max(0) as usize))?,
-        ("to_upper", []) => base.like(&bytes.to_ascii_uppercase())?,
-        ("to_lower", []) => base.like(&bytes.to_ascii_lowercase())?,
+        ("to_upper", []) => Value::text(text.unwrap().to_uppercase()),
+        ("to_lower", []) => Value::text(text.unwrap().to_lowercase()),
+        ("matches" | "first_match" | "captures", [Text(pattern)]) => {
+            search(text.unwrap(), name, pattern)?
+        }
+        ("to_ascii_upper", []) => base.like(&bytes.to_ascii_uppercase())?,
+        ("to_ascii_lower", []) => base.like(&bytes.to_ascii_lowercase())?,
         ("trim", []) => Value::text(text.unwrap().trim()),
         ("replace", [Text(old), _]) if old.is_empty() => base.clone(),
         ("replace", [Text(old), Text(new)]) => Value::text(text.unwrap().replace(&**old, new)),
@@ -159,6 +164,19 @@ fn of_string(base: &Value, name: &str, arguments: &[Value]) -> Result {
             Int(number.ok_or(DoesNotFit)?)
         }
         _ => panic!("{base} has no method `{name}`"),
+    })
+}
+
+fn search(text: &str, name: &str, pattern: &str) -> Result {
+    let regex = regex::Regex::new(pattern).or(Err(Stop::Unspecified(
+        "the reason why a pattern is invalid",
+    )))?;
+    let group = |found: Option<regex::Match>| Value::text(found.map_or("", |it| it.as_str()));
+    let groups = regex.captures(text);
+    Ok(match name {
+        "matches" => Bool(groups.is_some()),
+        "first_match" => Value::option(groups.map(|it| group(it.get(0)))),
+        _ => Value::option(groups.map(|it| Value::list(it.iter().map(group)))),
     })
 }
 

@@ -4,6 +4,7 @@
 //! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs`,
 //! `failure.rs` and `extension.rs`, the result depends only on the arguments.
 
+mod case;
 mod counted;
 pub(crate) mod decimal;
 mod extension;
@@ -13,6 +14,7 @@ mod hash;
 mod math;
 mod number;
 mod observed;
+mod pattern;
 #[cfg(pasc_threaded)]
 pub(crate) mod quick;
 mod range;

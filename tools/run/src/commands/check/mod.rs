@@ -3,13 +3,14 @@
 //! In a folder, a module is checked as part of a program that uses it. It is also checked on its own if it has tests.
 
 mod diagnostics;
+mod fix;
 
 use crate::cli::run::{NodeSupport, check_job};
 use crate::commands::folders::{self, PathArgs};
 use crate::folder::{Imports, canonical};
 use crate::load::unloaded::Unloaded;
 use crate::load::{self, Loaded};
-use crate::project::{Shown, is_test_file};
+use crate::project::{Shown, compile_part, is_test_file};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
@@ -30,6 +31,9 @@ pub struct CheckArgs {
     /// Exit 1 if there is a warning
     #[arg(long)]
     deny_warnings: bool,
+    /// Edit a program of 0.1.4 so that it compiles with its old meaning, and list the places to review
+    #[arg(long)]
+    fix: bool,
 }
 
 /// Checks the files, also those in folders. An error in one does not stop the check.
@@ -53,6 +57,9 @@ pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     let is_wanted = |file: &Path| {
         named.contains(file) || is_program(file) || is_test_file(file) || imports.has_tests(file)
     };
+    if args.fix {
+        fix::fix(&imports.cover(&files, is_wanted))?;
+    }
     let mut code = Code::Done;
     let mut left = files.clone();
     // An error can hide what the modules of its program have to report; those are left for the next round.
@@ -122,26 +129,33 @@ impl Checker<'_> {
         if path.extension().is_some_and(|ending| ending == "toml") {
             return self.node.check_cluster_file(path);
         }
-        let Some(source) = self.load(path)? else {
+        let Some(mut source) = self.load(path)? else {
             return Ok(());
         };
-        let path_of = |file: &SourceFile| match std::ptr::eq(file, &source) {
+        let path_of = |main: &SourceFile, file: &SourceFile| match std::ptr::eq(file, main) {
             true => canonical(path),
             false => canonical(&path.with_file_name(&file.name)),
         };
-        let files = std::iter::once(&source).chain(&source.modules);
         let relies =
             !is_program && (is_test_file(path) || self.compiled.contains(&canonical(path)));
-        let checked = pasc_lang::check_scoped(&source, |file| match path_of(file) {
-            file if self.compiled.contains(&file) && relies => Scope::Called,
-            file if self.listed.contains(&file) && !self.compiled.contains(&file) => Scope::Whole,
-            _ => Scope::Usual,
+        let checked = compile_part(path, &mut source, |source| {
+            pasc_lang::check_scoped(source, |file| match path_of(source, file) {
+                file if self.compiled.contains(&file) && relies => Scope::Called,
+                file if self.listed.contains(&file) && !self.compiled.contains(&file) => {
+                    Scope::Whole
+                }
+                _ => Scope::Usual,
+            })
         });
+        let files = std::iter::once(&source).chain(&source.modules);
         let (Ok(found) | Err(found)) = &checked;
         if found.len() < MAX_DIAGNOSTICS {
             let errors = found.iter().filter(|it| it.is_error());
-            let broken = errors.map(|it| path_of(source.locate(it.span).file));
-            self.cover(files.map(path_of).collect(), &broken.collect::<Vec<_>>());
+            let broken = errors.map(|it| path_of(&source, source.locate(it.span).file));
+            self.cover(
+                files.map(|file| path_of(&source, file)).collect(),
+                &broken.collect::<Vec<_>>(),
+            );
         }
         let new = &self.shown.select(path, &source, found);
         self.warnings += new.iter().filter(|found| !found.is_error()).count();

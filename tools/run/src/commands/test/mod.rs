@@ -221,7 +221,10 @@ impl Run<'_> {
         source: &SourceFile,
         settings: &Settings,
     ) -> Result<Build, Failed> {
-        let tested = build::compile(source, settings.optimises, build::extras());
+        let source = &mut source.clone();
+        let tested = project::compile_part(path, source, |it| {
+            build::compile(it, settings.optimises, build::extras())
+        });
         let tested = tested.map_err(|found| self.refuse(path, source, &found))?;
         self.show(path, source, &tested.warnings);
         let filter = self.args.filter.as_deref().unwrap_or("");
