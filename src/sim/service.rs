@@ -25,7 +25,7 @@ const VARIANTS: [(&str, &str); 5] = [
     ("a version with one more variable and a `--param`", ADDITION),
     (
         "a version whose upgrade fails",
-        "state { failed_in_simulator: int = 0 }\non upgrade { assert failed_in_simulator != 0 }",
+        "state { failed_in_simulator: int = 0 }\non upgrade { assert failed_in_simulator != 0 } // intended: E0520",
     ),
     (
         // The loop is too long for a change in place.

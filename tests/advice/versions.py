@@ -64,7 +64,7 @@ def go_back(old, new, reason, forced, restored):
 
 EUROS = program("price: int = 0", "price += 7", "price")
 CENTS = program("cents: int = 0", "cents += 700", "cents", "drop price\nrecord Old { price: int }\n")
-HANDLER = "on upgrade(old: Old) { cents = old.price * 100 }\n"
+HANDLER = "on upgrade(old: Old) { cents = old.price * 100 } // intended: E0520\n"
 
 
 def new_variable():

@@ -76,7 +76,7 @@ fn each_kind_of_difference_is_reported_where_it_is() {
         ("number: 1", "number: 2"),
         ("Done { total }", "Done { total: 0 }"),
         ("in 1s", "in 2s"),
-        ("total += m.n", "total += m.n / (m.n - 3)"),
+        ("total += m.n", "total += m.n div (m.n - 3)"),
         ("total += m.n", "total += m.n + random(1)"),
         ("on Put(m) {", "on Put(m) when m.n > 3 {"),
         ("{ total = 0 }", "{ total = 1 }"),

@@ -8,6 +8,7 @@ mod expected;
 mod explain;
 mod explore;
 mod files;
+mod fix;
 mod fmt;
 mod folders;
 mod jobs;

@@ -43,7 +43,7 @@ fn a_fix_makes_the_edit_that_the_hint_means() {
         ("if !(n in xs) {}", "if not (n in xs) {}"),
         ("if n === 1 {}", "if n == 1 {}"),
         ("if n {}", "if n != 0 {}"),
-        ("xs.append(n)", "xs.push(n)"),
+        ("xs.push_back(n)", "xs.push(n)"),
         ("seen.append(n)", "seen.insert(n)"),
         ("total = xs.length", "total = xs.len()"),
         ("total = totl", "total = total"),

@@ -225,7 +225,7 @@ fn a_rename_that_would_break_or_change_the_program_is_refused() {
         (
             "const ‸c: int = 1\nfn f(n: int) -> int { match n { 0 => 0, x if x > 1 => x, _ => 1 } }",
             "x",
-            "mean something else",
+            "`x` is a constant",
         ),
         (
             "use \"./limits.pasc\"\nrecord R { most: int }\nfn f(‸r: R) -> int { r.most + limits.most }",

@@ -136,7 +136,7 @@ fn an_upgrade_frees_the_old_state_before_its_handler_rewrites_the_new_one() {
     let new = compile(
         "state { rows: list<list<int>>, step: int = 1 }
         record Old { step: int = 0 }
-        on upgrade(_old: Old) { for row in 0..rows.len() { for n in 0..64 { rows[row][n] += step } } }",
+        on upgrade(_old: Old) { for row in 0..rows.len() { for n in 0..64 { rows[row][n] += step } } } // intended: E0520",
     );
     let mut options = Options::reproducible("self");
     options.limits.instructions = 1 << 30;

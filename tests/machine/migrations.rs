@@ -203,7 +203,8 @@ fn going_back_discards_only_what_nothing_has_used() {
 
 #[test]
 fn going_back_neither_repeats_nor_passes_an_upgrade_handler() {
-    let second = "state { price: int = 0, unit: text }\non upgrade { price *= 100 }";
+    let second =
+        "state { price: int = 0, unit: text }\non upgrade { price *= 100 } // intended: E0520";
     Deployed::new(EUROS)
         .deploy(second)
         .refuses(EUROS, "from before an `on upgrade`")
@@ -333,7 +334,7 @@ fn a_field_that_both_versions_store_is_not_erased_by_omission() {
         format!(
             "record Line {{ cents: int, phone: text = \"\" }}\nstate {{ {variable}: list<Line> }}\n{drop}\nconst blank: Line = Line {{ cents: 0 }}
             record Was {{ euros: int }}\nrecord Old {{ rows: list<Was> }}\nfn line(it: Was) -> Line {{ Line {{ cents: it.euros }} }}
-            {step}(old: Old) {{ for it in old.rows {{ {work} }} }}"
+            {step}(old: Old) {{ for it in old.rows {{ {work} }} }} // intended: E0520"
         )
     };
     for (variable, step) in [
@@ -411,4 +412,23 @@ fn a_fix_from_an_old_branch_drops_no_variable_that_was_declared_again() {
         .send("Note", &[])
         .refuses("drop notes\nmessage Fixed", "`notes` has data")
         .force("drop notes\nmessage Fixed");
+}
+
+#[test]
+fn keys_in_ascii_case_need_a_choice_before_all_letters_are_converted() {
+    let program = |method: &str| {
+        format!(
+            "message Add\nstate {{ names: set<text> }}\non Add {{ names.insert(\"BÜRO\".{method}()) }}\n"
+        )
+    };
+    let unicode = program("to_lower");
+    let mut deployed = Deployed::new(&program("to_ascii_lower"));
+    deployed.refuses(&unicode, "add `migration 1 unicode_case { … }`");
+    deployed.refuses(
+        &format!("{unicode}migration 1 other {{}}"),
+        "`migration 2 unicode_case",
+    );
+    deployed.deploy(&format!("{unicode}migration 1 unicode_case {{}}"));
+    deployed.deploy(&format!("{}migration 1 unicode_case", program("to_upper")));
+    Deployed::new(&program("trim")).deploy(&unicode);
 }

@@ -228,7 +228,7 @@ fn a_raft_cluster_goes_through_three_versions_without_losing_a_command() {
         ("commit_index", "committed"),
         (
             "on start {",
-            "record Old { commit_index: int = 0 }\non upgrade(old: Old) { committed = old.commit_index }\non start {",
+            "record Old { commit_index: int = 0 }\non upgrade(old: Old) { committed = old.commit_index } // intended: E0520\non start {",
         ),
     ];
     let versions = [
@@ -486,18 +486,18 @@ fn the_upgrade_handlers_of_all_files_run_in_order() {
         record OldMoney { coins: list<int>, a: int, bonus: int = 5 }
         state { cents: int = 0 }
         proc add(n: int) { cents += n }
-        on upgrade(old: OldMoney) {
+        on upgrade(old: OldMoney) { // intended: E0520
             add(sum(old.coins) * 100 + old.a + old.bonus)
             if cents > 0 { return }
             cents = -1
         }";
-    let unused = "drop b\ndrop timer first\ndrop timer second\ndrop timer gone\non upgrade { money.cents += 1 }";
+    let unused = "drop b\ndrop timer first\ndrop timer second\ndrop timer gone\non upgrade { money.cents += 1 } // intended: E0520";
     let main = r#"
         use "./money.pasc"
         use "./unused.pasc"
         record Old { note: text, a: int }
         state { report: text }
-        on upgrade(old: Old) { report = "{old.note} {old.a} {money.cents}" }
+        on upgrade(old: Old) { report = "{old.note} {old.a} {money.cents}" } // intended: E0520
     "#;
     let modules = [("money.pasc", money), ("unused.pasc", unused)];
     let mut cluster = Processes::default();

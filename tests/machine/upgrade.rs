@@ -48,7 +48,7 @@ timer reminder
 state { cents: int = 0; names: list<text>; fee: int = 7; log: list<text> }
 drop status
 drop timer interest
-on upgrade(old: Old) {
+on upgrade(old: Old) { // intended: E0520
     if let some(paid) = old.paid { cents = paid * 100 }
     names = [name for name in old.accounts]
     set reminder in 5s

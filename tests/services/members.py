@@ -51,7 +51,7 @@ proc total() -> Total { Total { adds, entries: entries.len(), last: entries[entr
 CONVERSION = """
 record OldEntry { count: int }
 record Old { entries: map<int, OldEntry> }
-on upgrade(old: Old) { for key, entry in old.entries { entries[key] = Entry { amount: entry.count } } }
+on upgrade(old: Old) { for key, entry in old.entries { entries[key] = Entry { amount: entry.count } } } // intended: E0520
 """
 
 

@@ -122,18 +122,18 @@ fn a_bad_upgrade_fails_or_gets_a_warning() {
     let converting = |body| COUNTER.replace("= 0 }\ninv", "= 0, more: int = 0 }\ninv") + body;
     for (source, code, wanted) in [
         (
-            converting("on upgrade { total += now / 1us % 1000 + random(9) }"),
+            converting("on upgrade { total += now / 1us % 1000 + random(9) } // intended: E0520"),
             0,
             "switches to another version",
         ),
         (
-            converting("on upgrade { total = -1 }"),
+            converting("on upgrade { total = -1 } // intended: E0520"),
             1,
             "the invariant \"not negative\" would not hold after the upgrade",
         ),
         (COUNTER.replace("+= m.by", "= -m.by"), 1, "total = -1\n"),
         (
-            converting("on upgrade { total /= more }"),
+            converting("on upgrade { total /= more } // intended: E0520"),
             1,
             "`on upgrade` fails at new.pasc:10",
         ),

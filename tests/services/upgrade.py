@@ -30,7 +30,7 @@ on Add {
 }
 on Fail { total = bytes.framed(b"", total + 9).len() }
 on Read { reply Total { total, upgrades } }
-on upgrade { upgrades += 1 }
+on upgrade { upgrades += 1 } // intended: E0520
 """
 # The members compare their states every second.
 COMPARING_SECONDS = 2.5

@@ -70,6 +70,8 @@ fn find_hint(diagnostic: &mut Diagnostic, source: &SourceFile) -> Option<Hint> {
         guess.hint
     } else if diagnostic.code == &codes::BRACE_IN_TEXT && around.after.starts_with('}') {
         "to insert a value, write it between the braces: `\"{done} of {total}\"`".into()
+    } else if diagnostic.code == &codes::BAD_ESCAPE {
+        r#"for a backslash, write `\\`; write a regular expression as a raw text: `r"\d+"`"#.into()
     } else if diagnostic.code == &codes::BAD_CHARACTER {
         syntax::character(text, &around)?
     } else {

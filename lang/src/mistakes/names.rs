@@ -12,8 +12,7 @@ pub(super) const NO_VALUE: &str =
 pub(crate) const MAKE_DECIMAL: &str = "write a literal, as in `let price: Decimal = 19.99`, or convert with `decimal.parse(t)` or `n.to_decimal()`";
 
 /// What stands for constants such as `f64::MAX`.
-pub(super) const FLOAT_LIMITS: &str =
-    "infinity is `1.0 / 0.0`, and the largest finite `float` is `1.7976931348623157e308`";
+pub(super) const FLOAT_LIMITS: &str = "write `let infinity: float = 1.0 / 0.0`, and the largest finite `float` is `1.7976931348623157e308`";
 pub(super) const INT_LIMITS: &str =
     "an `int` ranges from `-9223372036854775808` to `9223372036854775807`";
 
@@ -150,7 +149,14 @@ pub(super) const FUNCTIONS: &[(&[&str], &str)] = &[
         &["enumerate"],
         "a loop over a list can name the index: `for i, x in xs { … }`",
     ),
-    (&["sorted"], "this is a method: `xs.sorted()`"),
+    (
+        &["sorted"],
+        "this is a method: `xs.sorted()`, or `xs.sorted(by y => -y)` with a key",
+    ),
+    (
+        &["set", "dict", "list"],
+        "write `{}` for an empty set or map, and `[]` for an empty list; to convert a list, use `xs.to_set()`",
+    ),
     (&["reversed"], "this is a method: `xs.reversed()`"),
     (&["zip"], "use `list.zip(xs, more)`, from `std.list`"),
     (

@@ -41,7 +41,7 @@ fn with_receiver(receiver: &str, code: &str) -> String {
     let numbers =
         "x: int, i: int, n: int, a: int, b: int, key: int, value: int, default: int, total: int";
     format!(
-        "use std.decimal\nuse std.math\nuse std.list\nuse std.text\nproc run(var xs: {ty}, more: {ty}, {numbers}) {{\n{code}\n}}"
+        "use std.date\nuse std.decimal\nuse std.math\nuse std.list\nuse std.text\nproc run(var xs: {ty}, more: {ty}, {numbers}) {{\n{code}\n}}"
     )
 }
 
@@ -102,6 +102,7 @@ const IN_BODY: &[&str] = &[
     "let _: list<@> = []",
     "for j in @ {}",
     "match 1 {\n@\n_ => {}\n}",
+    "match 1 {\n@\n}",
     "match some(1) {\n@\n_ => {}\n}",
     "@ true {}",
     "@ {}",

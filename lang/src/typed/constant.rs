@@ -269,7 +269,12 @@ fn is_unordered(value: &Value) -> bool {
 
 fn not_constant(expr: &Expr) -> Diagnostic {
     let message = "expected a constant, but this is known only at run time";
-    Diagnostic::new(&codes::NOT_CONSTANT, expr.span, message)
+    let hint = if matches!(expr.kind, ExprKind::Native(Native::IntToText, _)) {
+        r#"braces in a text insert a value; write a regular expression as a raw text: `r"\d{4}"`"#
+    } else {
+        "a constant has only literals, operators and other constants; compute anything else in a `fn`"
+    };
+    Diagnostic::new(&codes::NOT_CONSTANT, expr.span, message).hint(hint)
 }
 
 /// The value of arithmetic on literals, unless it overflows: that is an error of the

@@ -265,6 +265,7 @@ impl Checker<'_> {
             Some(Type::Text) => {
                 "only maps, lists and bytes can be indexed; `text.chars(t)`, from `std.text`, gives a list of characters"
             }
+            Some(Type::Tuple { .. }) => "the parts of a tuple are `t.0`, `t.1` and so on",
             _ => "only maps, lists and bytes can be indexed",
         };
         let message = format!("cannot index into `{}`", self.type_name(ty));

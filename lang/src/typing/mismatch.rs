@@ -203,7 +203,7 @@ impl Checker<'_> {
             )
         } else {
             format!(
-                "dividing an `int` drops the fraction, so convert first: `a.{method}() / b.{method}()`"
+                "dividing an `int` drops the fraction, so convert first: `a.{method}() / b.{method}()`. If you also multiply, divide last"
             )
         })
     }
@@ -283,6 +283,10 @@ impl Checker<'_> {
             (Some(&Type::List { element }), _) if element == found => {
                 "write a list: `[x]`; to add one element, use `.push(x)`"
             }
+            (Some(Type::Tuple { .. }), _) => {
+                "a tuple is expected. An ordered map's `last()` gives a key and a value; for the value alone, write `.values().last()`"
+            }
+            (_, Some(Type::Tuple { .. })) => "use one of its parts, such as `.1`",
             (_, Some(Type::Record { fields, .. })) if expected != basic.bool => {
                 let mut fields = fields.iter().filter(|field| field.ty == expected);
                 let name = &fields.next()?.name;

@@ -375,7 +375,19 @@ impl Checker<'_> {
         if elements.len() != parts.len() {
             let ty = self.type_name(part.ty());
             let message = format!("the value is `{ty}`, not a tuple of {}", parts.len());
-            self.report(Diagnostic::new(&codes::BAD_PATTERN, pattern.span, message));
+            let hint = match self.types().get(part.ty()) {
+                Some(Type::List { .. }) => {
+                    "name the list, and index it: `let parts = …`, and then `parts[0]`"
+                }
+                Some(Type::Option { .. }) => {
+                    "match the option: `let some((a, b)) = … else { return }`"
+                }
+                Some(Type::Tuple { .. }) => "write one name for each part, or `_` to skip it",
+                _ => {
+                    "use one name. For a map's keys and values, write `for k, v in m`, without parentheses"
+                }
+            };
+            self.report(Diagnostic::new(&codes::BAD_PATTERN, pattern.span, message).hint(hint));
             self.declare_names(pattern);
             return None;
         }

@@ -206,6 +206,7 @@ impl Checker<'_> {
                 let keyword = Span::new(end - line.len(), end);
                 Hint::replacing("declare it with `var` instead of `let`", keyword, "var")
             }
+            _ if is_element && rest.contains(".values()") => format!("to change the values of a map, loop over the map itself: `for _, var {name} in …`").into(),
             _ if is_element => format!(
                 "to change the elements of a list or the values of a map, write `var {name}` in the loop's header"
             ).into(),

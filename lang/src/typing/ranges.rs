@@ -82,7 +82,14 @@ impl Checker<'_> {
         let int = self.names.basic.int;
         let first = self.expr(from, Some(int));
         if let Some(day) = first.as_ref().filter(|first| self.names.is_date(first.ty)) {
-            let hint = "count the days with `for n in 0..=date.days_between(first, last)`, and use `date.add_days(first, n)`";
+            let sign = if self.source.slice(from.span.to(to.span)).contains("..=") {
+                "..="
+            } else {
+                ".."
+            };
+            let hint = format!(
+                "count the days with `for n in 0{sign}date.days_between(first, last)`, and use `date.add_days(first, n)`"
+            );
             self.scope.note_rejected(to.span);
             return self.reject(self.mismatch(int, day.ty, from.span).hint(hint));
         }

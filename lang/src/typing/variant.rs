@@ -52,7 +52,7 @@ impl Checker<'_> {
                 let message = "the type of this `none` is unknown";
                 self.reject(
                     Diagnostic::new(&codes::UNTYPED_BRACES, span, message)
-                        .hint("give the variable a type: `var last: option<int> = none`"),
+                        .hint("wrap the other values in `some(…)`, or give the variable a type: `var last: option<int> = none`"),
                 )
             }
         }

@@ -31,11 +31,11 @@ on Go(m) when m.n > 0 or true {
         a += twice(m.n)
         if m.n > 10 { break }
         continue
-        a = 5
+        a = 5 // intended: E0501
     }
     if a > 100 and 3 < 2 { a = 6 }
     return
-    a = 7
+    a = 7 // intended: E0501
 }
 "
     ));
@@ -117,7 +117,7 @@ proc pushed(n: int) -> list<int> {
     [n]
 }
 on Go {
-    reply Go { xs: xs + pushed(1) }
+    reply Go { xs: xs + pushed(1) } // intended: E0523
 }
 ",
     );

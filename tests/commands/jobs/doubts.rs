@@ -189,7 +189,7 @@ fn a_date_that_does_not_exist() {
     let program = |day| {
         format!(
             "use std.date\nmessage Due {{ days: map<int, Date> }}\n\
-            on Row(m) {{ reply Due {{ days: {{1: Date {{ year: 2030, month: m.n, day: {day} }}}} }} }}"
+            on Row(m) {{ reply Due {{ days: {{1: Date {{ year: 2030, month: m.n, day: {day} }}.unchecked()}} }} }}"
         )
     };
     for options in ["--as Row", "--as Row --output bodies"] {

@@ -177,7 +177,7 @@ fn a_doubt_fails_a_test_block() {
             "no handler for `Day`",
         ),
         (
-            "on Go { reply Day { day: some(Date { year: 2030, month: 2, day: now / 1d + 31 }) } }",
+            "on Go { reply Day { day: some(Date { year: 2030, month: 2, day: now / 1d + 31 }.unchecked()) } }",
             "does not exist",
         ),
         (endless, "`attempt` skipped its work"),

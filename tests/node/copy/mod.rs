@@ -136,7 +136,7 @@ fn a_copy_of_an_older_program_is_upgraded_and_still_reads_its_messages() {
     let newer = (newer.replace("volatile blocks", "volatile pages"))
         .replace("{ word: text }", "{ word: text, volume: int = 0 }")
         + "drop blocks\nrecord Old { blocks: list<bytes> = [] }\n\
-           on upgrade(old: Old) { pages = old.blocks }\n";
+           on upgrade(old: Old) { pages = old.blocks } // intended: E0520\n";
     let source = cluster.start_keeper(1, KEEPER, "");
     let mut receiver = cluster.start_keeper(2, &newer, "");
     source.request("add 7");

@@ -236,3 +236,22 @@ impl Lineage {
         }
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_lineage_of_an_earlier_release_does_not_know_its_case() {
+        let lineage = Lineage {
+            case: LetterCase::Unicode,
+            ..Lineage::default()
+        };
+        let case = |bytes: &[u8]| Lineage::from_bytes(bytes).map(|it| it.case);
+        assert_eq!(case(&lineage.to_bytes()), Some(LetterCase::Unicode));
+        let short = postcard::to_stdvec(&lineage).unwrap_or_default();
+        assert_eq!(case(&short), Some(LetterCase::Unknown));
+        let with_changes = [&short[..], &[CHANGES_FORMAT, 0, 0]].concat();
+        assert_eq!(case(&with_changes), Some(LetterCase::Unknown));
+    }
+}

@@ -62,7 +62,8 @@ const STATE: &str =
     "state { values: map<int, text>, added: int = 0, losses: int = 0, volatile ticks: int = 0";
 // These end the state of the old and of the new version.
 const OLD: &str = " }";
-const NEW: &str = ", upgrades: int = 0 }\non upgrade { upgrades += 1; added *= 100 }";
+const NEW: &str =
+    ", upgrades: int = 0 }\non upgrade { upgrades += 1; added *= 100 } // intended: E0520";
 
 /// How a node is started. It has the `synced` process `votes`, and the `early` process `data`.
 #[derive(Clone)]

@@ -109,7 +109,7 @@ impl Run {
     fn service_with(permitted: Option<&[Excuse]>) -> Run {
         let upgrade = |change: &str| {
             let source = COUNTER.replace("total: int = 0", "total: int = 0, more: int = 0");
-            format!("{source}\non upgrade {{ {change} }}")
+            format!("{source}\non upgrade {{ {change} }} // intended: E0520")
         };
         let mut cluster = counters(5, "");
         cluster.service = Some(Service {
