@@ -25,3 +25,4 @@ mod tester;
 mod timers;
 mod trace;
 mod traces;
+mod transfers;

@@ -430,5 +430,8 @@ fn keys_in_ascii_case_need_a_choice_before_all_letters_are_converted() {
     );
     deployed.deploy(&format!("{unicode}migration 1 unicode_case {{}}"));
     deployed.deploy(&format!("{}migration 1 unicode_case", program("to_upper")));
+    let ascii = program("to_ascii_lower") + "migration 1 unicode_case\n";
+    deployed.refuses(&ascii, "`migration 2 ascii_case");
+    deployed.deploy(&format!("{ascii}migration 2 ascii_case {{}}"));
     Deployed::new(&program("trim")).deploy(&unicode);
 }

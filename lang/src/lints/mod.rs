@@ -6,7 +6,6 @@
 
 mod certain_failures;
 mod confused_times;
-mod copies;
 mod debug_effects;
 mod disturbed_traversals;
 mod dropped_values;

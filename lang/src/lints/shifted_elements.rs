@@ -26,8 +26,11 @@ pub(super) fn check(context: &mut Context<'_>) {
     for body in bodies {
         for note in &body.notes {
             match note {
-                Note::For(clause, block) => check_removals(context, &removers, body, clause, block),
-                Note::While(block) => check_skipped_elements(context, &removers, block),
+                Note::For(clause, block) => {
+                    check_removals(context, &removers, body, clause, block);
+                    check_counters(context, &removers, block);
+                }
+                Note::While(block) => check_counters(context, &removers, block),
                 _ => {}
             }
         }
@@ -163,38 +166,59 @@ fn reverses(context: &Context<'_>, value: &Expr) -> bool {
     search.1
 }
 
-/// Reports a `while` whose body ends in `i += 1`, although an `if` before that may have removed the element at `i`.
-fn check_skipped_elements(context: &mut Context<'_>, removers: &Removers, body: &Block) {
-    let Some((last, before)) = body.statements.split_last() else {
-        return;
-    };
-    let StatementKind::Update {
-        place,
-        operator: Arithmetic::Add,
-        value,
-    } = &last.kind
-    else {
-        return;
-    };
-    let (Root::Local(index), Some(1)) = (place.root, constant_int(value)) else {
-        return;
-    };
-    let mut search = Corrections {
-        index,
-        is_found: false,
-    };
-    before
-        .iter()
-        .for_each(|statement| walk::statement(&mut search, statement));
-    let mut removals = Removals::new(removers, index, LocalId(usize::MAX));
-    for branch in before
-        .iter()
-        .filter(|statement| matches!(statement.kind, StatementKind::If { .. }))
-    {
-        removals.block(std::slice::from_ref(branch));
+/// Reports a loop that adds 1 to a counter in every turn, although an `if` may have removed the element at that counter.
+fn check_counters(context: &mut Context<'_>, removers: &Removers, body: &Block) {
+    for (at, increment) in body.statements.iter().enumerate() {
+        let Some(index) = incremented(increment) else {
+            continue;
+        };
+        let mut search = Corrections {
+            index,
+            is_found: false,
+        };
+        let mut removals = Removals::new(removers, index, LocalId(usize::MAX));
+        for (_, statement) in body
+            .statements
+            .iter()
+            .enumerate()
+            .filter(|(other, _)| *other != at)
+        {
+            walk::statement(&mut search, statement);
+            if matches!(statement.kind, StatementKind::If { .. }) {
+                removals.block(std::slice::from_ref(statement));
+            }
+        }
+        if let (Some(removal), false) = (removals.found.first(), search.is_found) {
+            context.report(
+                moved_elements(*removal).label(increment.span, "this then skips an element"),
+            );
+        }
     }
-    if let (Some(removal), false) = (removals.found.first(), search.is_found) {
-        context.report(moved_elements(*removal).label(last.span, "this then skips an element"));
+}
+
+/// The variable in `i += 1` or `i = i + 1`.
+fn incremented(statement: &Statement) -> Option<LocalId> {
+    let (place, step) = match &statement.kind {
+        StatementKind::Update {
+            place,
+            operator: Arithmetic::Add,
+            value,
+        } => (place, value),
+        StatementKind::Assign {
+            place,
+            value:
+                Expr {
+                    kind: ExprKind::Arithmetic(Arithmetic::Add, old, step),
+                    ..
+                },
+        } if matches!(old.kind, ExprKind::Local(local) if place.root == Root::Local(local)) => {
+            (place, &**step)
+        }
+        _ => return None,
+    };
+    match (place.root, constant_int(step)) {
+        (Root::Local(index), Some(1)) if place.path.is_empty() => Some(index),
+        _ => None,
     }
 }
 

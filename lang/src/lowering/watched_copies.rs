@@ -133,30 +133,46 @@ impl Watcher<'_> {
 impl Rewriter for Watcher<'_> {
     fn expr(&mut self, expr: &mut Expr) {
         rewrite::expr(self, expr);
+        let span = expr.span;
+        if let (ExprKind::Call(..), Some(message)) = (&expr.kind, self.copy.stores.get(&span)) {
+            let check = Statement {
+                kind: self.check(message, span),
+                span,
+            };
+            let ty = expr.ty;
+            let result = declare(self.locals, "the result", false);
+            let call = StatementKind::Let {
+                local: result,
+                value: std::mem::replace(expr, Expr::local(result, ty, span)),
+            };
+            let rest = [call, self.remember(span.after())].map(|kind| Statement { kind, span });
+            *expr = expr
+                .clone()
+                .after([check].into_iter().chain(rest).collect(), span);
+        }
     }
 
     fn statement(&mut self, statement: &mut Statement) {
         rewrite::statement(self, statement);
         let span = statement.span;
         let message = self.copy.stores.get(&span);
-        let (StatementKind::Assign { place, value } | StatementKind::Put { place, value }) =
-            &mut statement.kind
-        else {
-            return;
-        };
-        let message = message.filter(|_| place.root == self.copy.original.root);
-        if message.is_none() && !self.copy.renewals.contains(&span) {
-            return;
-        }
         let mut kinds = Vec::new();
-        if let Some(message) = message {
-            // Computing the value may change the original too.
-            if !matches!(value.kind, ExprKind::Local(_)) {
-                let local = declare(self.locals, "the value", false);
-                let value = std::mem::replace(value, Expr::local(local, value.ty, value.span));
-                kinds.push(StatementKind::Let { local, value });
+        match (&mut statement.kind, message) {
+            (
+                StatementKind::Assign { place, value } | StatementKind::Put { place, value },
+                Some(message),
+            ) if place.root == self.copy.original.root => {
+                // Computing the value may change the original too.
+                if !matches!(value.kind, ExprKind::Local(_)) {
+                    let local = declare(self.locals, "the value", false);
+                    let value = std::mem::replace(value, Expr::local(local, value.ty, value.span));
+                    kinds.push(StatementKind::Let { local, value });
+                }
+                kinds.push(self.check(message, span));
             }
-            kinds.push(self.check(message, span));
+            (StatementKind::Call(..), Some(message)) => kinds.push(self.check(message, span)),
+            (StatementKind::Assign { .. }, _) if self.copy.renewals.contains(&span) => {}
+            _ => return,
         }
         kinds.push(statement.kind.clone());
         if self.copy.is_used_again {

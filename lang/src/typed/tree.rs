@@ -94,6 +94,13 @@ pub(crate) enum Argument {
 }
 
 impl Argument {
+    pub(crate) fn value(&self) -> Option<&Expr> {
+        match self {
+            Argument::Value(value) => Some(value),
+            Argument::Place(_) => None,
+        }
+    }
+
     /// The place, if the function may change this argument.
     pub(crate) fn place(&self) -> Option<&Place> {
         match self {

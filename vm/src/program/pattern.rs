@@ -9,7 +9,7 @@ pub const MAX_PATTERN_BYTES: usize = 10_000;
 const MAX_GROUPS: usize = 100;
 const MAX_POSITIONS: u64 = 10_000;
 /// `\w` has about 800 ranges, and `[a-z]` has one.
-const MAX_RANGES: u64 = 100_000;
+const MAX_RANGES: u64 = 250_000;
 /// How many positions a step of fuel pays for, at each byte of the text.
 const POSITIONS_PER_STEP: u64 = 4;
 

@@ -1,15 +1,12 @@
 //! Which letters a state's program converts to upper or lower case.
 //!
 //! Keys often pass through `to_lower`. If a program that converts all letters took over from one that converts only ASCII, it would
-//! look for `büro` where the state has `bÜro`. So the state remembers what its program does.
+//! look for `büro` where the state has `bÜro`, and the other way round. So the state remembers what its program does.
 
 use crate::program::Program;
 use crate::program::migrations::Step;
 use crate::program::natives::Native;
 use serde::{Deserialize, Serialize};
-
-/// The name of the migration with which a program accepts such a state.
-const CHOICE: &str = "unicode_case";
 
 /// Stored in the lineage, so the order of the variants never changes.
 #[derive(Clone, Copy, Default, PartialEq, Eq, Debug, Serialize, Deserialize)]
@@ -34,20 +31,35 @@ impl LetterCase {
     }
 
     pub(super) fn may_split_keys(self, next: &Program) -> bool {
-        matches!(self, LetterCase::Unknown | LetterCase::Ascii)
-            && LetterCase::of(next) == LetterCase::Unicode
+        matches!(
+            (self, LetterCase::of(next)),
+            (LetterCase::Unknown | LetterCase::Ascii, LetterCase::Unicode)
+                | (LetterCase::Unicode, LetterCase::Ascii)
+        )
     }
-}
 
-pub(super) fn is_choice(step: &Step) -> bool {
-    step.name.split(' ').nth(2) == Some(CHOICE)
-}
+    /// Whether a step is the migration with which a program leaves this case.
+    pub(super) fn is_left_by(self, step: &Step) -> bool {
+        let name = if self == LetterCase::Unicode {
+            "ascii_case"
+        } else {
+            "unicode_case"
+        };
+        step.name.split(' ').nth(2) == Some(name)
+    }
 
-/// Why a program cannot take the state over. `number` is that of its next migration.
-pub(super) fn refusal(number: u32) -> String {
-    format!(
-        "`to_lower` and `to_upper` convert all letters, but this state may have keys in which only ASCII letters were converted, \
-         such as `bÜro` for `büro`. To go on as before, call `to_ascii_lower` and `to_ascii_upper` instead. \
-         To switch, add `migration {number} {CHOICE} {{ … }}`, which merges such keys; its body can be empty if there are none"
-    )
+    /// Why a program cannot take the state over. `number` is that of its next migration.
+    pub(super) fn refusal(self, number: u32) -> String {
+        if self == LetterCase::Unicode {
+            return format!(
+                "this program converts the case of only ASCII letters, but the state may have keys in which all letters were converted. \
+                 Call `to_lower` and `to_upper` as before, or add `migration {number} ascii_case {{ … }}`, whose body can be empty"
+            );
+        }
+        format!(
+            "`to_lower` and `to_upper` convert all letters, but this state may have keys in which only ASCII letters were converted, \
+             such as `bÜro` for `büro`. To go on as before, or to load a dump, call `to_ascii_lower` and `to_ascii_upper` instead. \
+             To switch, add `migration {number} unicode_case {{ … }}`, which merges such keys; its body can be empty if there are none"
+        )
+    }
 }

@@ -4,7 +4,6 @@
 //! variable and which migrations run, or why the program cannot take the state over. `docs/operating/deploying-programs.md` has the rules.
 
 pub use super::ancestry::Ancestry;
-use super::letter_case;
 pub use super::lineage::is_own_variable;
 use super::lineage::{Lineage, Version, follows_released_rules};
 pub use super::losses::Loss;
@@ -393,9 +392,9 @@ impl<'p> Planner<'p> {
             .extend(new.map(|it| (it.name.clone(), Fate::New)));
         if unknown != Unknown::Discarded
             && self.lineage.case.may_split_keys(self.program)
-            && !plan.steps().any(letter_case::is_choice)
+            && !plan.steps().any(|step| self.lineage.case.is_left_by(step))
         {
-            problems.push(letter_case::refusal(plan.lineage.done() + 1));
+            problems.push(self.lineage.case.refusal(plan.lineage.done() + 1));
         }
         if problems.is_empty() {
             (plan.losses, problems) = self.count_losses(&plan);

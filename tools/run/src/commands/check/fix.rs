@@ -22,20 +22,13 @@ pub(super) fn fix(files: &[impl AsRef<Path>]) -> Result<(), Failed> {
         };
         source.is_part = is_part(path, &source);
         let fixed = pasc_lang::fix(&source);
-        let saved = save_all(path, &source, &fixed.source);
-        for Confirmed {
-            file,
-            line,
-            code,
-            message,
-            added,
-        } in &fixed.places
-        {
-            say(format!(
-                "{file}:{line}: {code}: {message}\n  added `{added}`"
-            ));
+        let modules = source.modules.iter().zip(&fixed.source.modules);
+        for (old, new) in modules {
+            save(&path.with_file_name(&old.name), old, new)?;
+            list(&fixed.places, &source.path_of(&old.name));
         }
-        saved?;
+        save(path, &source, &fixed.source)?;
+        list(&fixed.places, &source.name);
         if converts_case(&fixed.source) {
             say(format!(
                 "note: {} calls `to_lower` or `to_upper`, which now convert all letters; for only A to Z, as in 0.1.4, write `to_ascii_lower` and `to_ascii_upper`",
@@ -71,11 +64,19 @@ fn program_of(file: &Path) -> Result<Option<PathBuf>, Failed> {
     Ok((!is_cluster_file).then(|| file.to_owned()))
 }
 
-fn save_all(path: &Path, old: &SourceFile, new: &SourceFile) -> Result<(), Failed> {
-    for (old, new) in old.modules.iter().zip(&new.modules) {
-        save(&path.with_file_name(&old.name), old, new)?;
+fn list(places: &[Confirmed], file: &str) {
+    for Confirmed {
+        line,
+        code,
+        message,
+        added,
+        ..
+    } in places.iter().filter(|place| place.file == file)
+    {
+        say(format!(
+            "{file}:{line}: {code}: {message}\n  added `{added}`"
+        ));
     }
-    save(path, old, new)
 }
 
 /// Keeps the encoding of the file.

@@ -1,16 +1,14 @@
-//! Reports a `/` on whole numbers or durations whose result is then multiplied, or becomes a `Decimal` or a `float`, as in
-//! `worked / 1h * rate`. It has lost its fraction by then. `div` says that this is meant.
-//!
-//! The search follows the `int` back through sums, variables, fields, collections and calls. It ignores the order of statements.
+//! Finds out where the values of one body come from.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::{Context, DAY_US};
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use super::{Origin, Quotient, Use, to_div};
+use crate::diagnostics::{Diagnostic, codes};
+use crate::lints::{Context, DAY_US};
 use crate::source::Span;
-use crate::typed::annotated::{AnnotatedBody, Note, Target};
+use crate::typed::annotated::{AnnotatedBody, Note};
 use crate::typed::constant::constant_int;
 use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
@@ -33,144 +31,22 @@ const PASSING: [&str; 14] = [
     "ordered_map_values",
 ];
 
-/// Where a value can come from. A collection, tuple or option counts as one with its parts.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Origin {
-    Quotient(Quotient),
-    /// A variable of the body with this index.
-    Local(usize, LocalId),
-    State(StateId),
-    Constant(usize),
-    Field(TypeId, usize),
-    /// These two have the index of a declared function.
-    Parameter(usize, usize),
-    Result(usize),
-}
-
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-struct Quotient {
-    span: Span,
-    /// The code between the operands; `None` for `/=`.
-    between: Option<Span>,
-    is_of_durations: bool,
-}
-
-/// An `int` whose fraction would matter.
-struct Use {
-    span: Span,
-    target: Target,
-    origins: Vec<Origin>,
-}
-
-pub(super) fn check(context: &mut Context<'_>) {
-    let mut inputs = BTreeMap::new();
-    let mut uses = Vec::new();
-    for (index, body) in context
-        .program
-        .bodies
-        .iter()
-        .enumerate()
-        .filter(|(_, body)| !body.is_library)
-    {
-        context.enter(body);
-        let mut tracer = Tracer {
-            context,
-            body: index,
-            function: None,
-            signs: BTreeMap::new(),
-            whole_days: BTreeSet::new(),
-            inputs: &mut inputs,
-        };
-        for error in tracer.trace(body, &mut uses) {
-            context.report(error);
-        }
-    }
-    let mut seen = BTreeSet::new();
-    for Use {
-        span,
-        target,
-        mut origins,
-    } in uses
-    {
-        while let Some(origin) = origins.pop() {
-            match origin {
-                _ if !seen.insert(origin) => {}
-                Origin::Quotient(quotient) => {
-                    context.report(error(context, quotient, span, target))
-                }
-                _ => origins.extend(inputs.get(&origin).into_iter().flatten()),
-            }
-        }
-    }
-}
-
-fn error(context: &Context<'_>, quotient: Quotient, used: Span, target: Target) -> Diagnostic {
-    let (change, of_ints) = match target {
-        Target::Product => (
-            "is multiplied",
-            "multiply first, as in `net * percent / 100`",
-        ),
-        Target::Float => (
-            "becomes a `float`",
-            "convert first, as in `done.to_float() / total.to_float()`",
-        ),
-        Target::Decimal => (
-            "becomes a `Decimal`",
-            "convert first, as in `percent.to_decimal() / 100`",
-        ),
-        Target::Places => (
-            "is printed with places",
-            "convert first, as in `done.to_decimal() / total`",
-        ),
-    };
-    let exact = match target {
-        _ if !quotient.is_of_durations => of_ints,
-        Target::Float => {
-            "count seconds and divide last, as in `(worked div 1s).to_float() / 3600` for hours"
-        }
-        _ => "count seconds and divide last, as in `rate * (worked div 1s) / 3600` for hours",
-    };
-    let message = format!("this quotient loses its fraction before it {change}");
-    let mut error = Diagnostic::new(&codes::LOST_FRACTION, quotient.span, message).hint(format!(
-        "{exact}; to drop the fraction, write `div` instead of `/`"
-    ));
-    if !used.contains(quotient.span) {
-        error = error.label(used, format!("it {change} here"));
-    }
-    error.confirmed_by(
-        quotient
-            .between
-            .and_then(|between| to_div(context, between)),
-    )
-}
-
-fn to_div(context: &Context<'_>, between: Span) -> Option<Edit> {
-    let (before, after) = context.source.slice(between).split_once('/')?;
-    let left = if before.ends_with(' ') { "" } else { " " };
-    let right = if after.starts_with(' ') { "" } else { " " };
-    let at = between.start as usize + before.len();
-    Some(Edit::Confirm(vec![(
-        Span::new(at, at + 1),
-        format!("{left}div{right}"),
-    )]))
-}
-
 /// Collects what the values in one body are computed from.
-struct Tracer<'t, 'c> {
-    context: &'t Context<'c>,
-    body: usize,
+pub(super) struct Tracer<'t, 'c> {
+    pub(super) context: &'t Context<'c>,
+    pub(super) body: usize,
     /// The declared function whose body it is.
-    function: Option<usize>,
+    pub(super) function: Option<usize>,
     /// The code between the operands of each written `/`, by the span of its divisor.
-    signs: BTreeMap<Span, Span>,
+    pub(super) signs: BTreeMap<Span, Span>,
     /// The variables that hold a duration of whole days.
-    whole_days: BTreeSet<LocalId>,
-    inputs: &'t mut BTreeMap<Origin, Vec<Origin>>,
+    pub(super) whole_days: BTreeSet<LocalId>,
+    pub(super) inputs: &'t mut BTreeMap<Origin, Vec<Origin>>,
 }
 
 impl Tracer<'_, '_> {
     /// Returns the errors for quotients of literals such as `19 / 100`. Nobody writes 0 that way.
-    fn trace(&mut self, body: &AnnotatedBody, uses: &mut Vec<Use>) -> Vec<Diagnostic> {
+    pub(super) fn trace(&mut self, body: &AnnotatedBody, uses: &mut Vec<Use>) -> Vec<Diagnostic> {
         let mut zeros = Vec::new();
         for note in &body.notes {
             match note {
@@ -363,6 +239,7 @@ impl Tracer<'_, '_> {
             span,
             between,
             is_of_durations,
+            is_scaled: matches!(dividend.kind, ExprKind::Arithmetic(Arithmetic::Mul, ..)),
         }))
     }
 
@@ -402,11 +279,7 @@ impl Tracer<'_, '_> {
                 if let (name, true) = self.context.function_name_of(*function)
                     && PASSING.contains(&name) =>
             {
-                let values = arguments.iter().filter_map(|argument| match argument {
-                    Argument::Value(value) => Some(value),
-                    Argument::Place(_) => None,
-                });
-                values.collect()
+                arguments.iter().filter_map(Argument::value).collect()
             }
             _ => Vec::new(),
         }

@@ -1,190 +1,21 @@
-//! Reports a copy that is stored over its original, although the original may have changed since the copy was made.
-//!
-//! Two idioms look similar, and are left alone: putting an unchanged copy back to undo a change, and emptying or removing the original
-//! while the copy is in use.
-//!
-//! If the change names its place with another key, only the keys can tell. `lowering/watched_copies.rs` then adds a check at run time.
+//! Searches the code between a copy and its store for a change of the original.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 
 use pasc_vm::types::Type;
 
-use super::Context;
-use super::copies::{Copied, copy_in};
-use crate::diagnostics::{Diagnostic, Edit, codes};
-use crate::flow::changes::{
-    Summaries, WatchedCopy, changes, may_meet, overlap, reaches, summaries,
-};
-use crate::flow::exact::{ExactPath, ExactStep};
-use crate::flow::{ChangeKind, Event, Flow, Initial, Path, Step, Store, Target};
+use super::{Context, WriteBack, reads};
+use crate::flow::changes::{Summaries, WatchedCopy, changes, may_meet, reaches};
+use crate::flow::exact::ExactStep;
+use crate::flow::{ChangeKind, Event, Flow, Initial, Target};
 use crate::source::Span;
 use crate::typed::rewrite::{self, Rewriter};
 use crate::typed::walk::{self, Visitor};
 use crate::typed::*;
 
-/// An assignment whose value comes from an earlier copy of the same place.
-struct WriteBack<'f> {
-    store: &'f Store<'f>,
-    path: Path,
-    exact: ExactPath,
-    /// The place, as it is written.
-    place: String,
-    copy: Copied,
-    name: String,
-    declared: Span,
-    /// The assignments that give one of the copy's variables an unrelated value.
-    renewals: BTreeSet<Span>,
-}
-
-/// Whether an expression reads a variable.
-fn reads(value: &Expr, root: Root) -> bool {
-    struct Search(Root, bool);
-    impl Visitor for Search {
-        fn expr(&mut self, expr: &Expr) {
-            self.1 |= match expr.kind {
-                ExprKind::Local(local) => self.0 == Root::Local(local),
-                ExprKind::State(state) => self.0 == Root::State(state),
-                _ => false,
-            };
-        }
-    }
-    let mut search = Search(root, false);
-    walk::expr(&mut search, value);
-    search.1
-}
-
-fn write_back<'f>(
-    context: &Context<'_>,
-    flow: &Flow<'_>,
-    store: &'f Store<'f>,
-) -> Option<WriteBack<'f>> {
-    if reads(store.value, store.place.root) || context.is_explicit_copy(store.value) {
-        return None;
-    }
-    let mut path = flow.path(store.place);
-    let mut exact = flow.exact(store.place);
-    let mut value = store.value;
-    // `main = some(copy)` stores the content of the option.
-    if let ExprKind::Record(slots) = &value.kind
-        && let [_, content] = &slots[..]
-        && context.names.option_value(value.ty).is_some()
-    {
-        path.steps.push(Step::Field(1));
-        exact.steps.push(ExactStep::Field(1));
-        value = content;
-    }
-    let copy = copy_in(context, flow, value, &exact)?;
-    let variables = copy.variables.iter().map(|it| &flow.body.locals[it.0]);
-    let named = variables
-        .filter(|it| !it.is_hidden())
-        .min_by_key(|it| it.span)?;
-    let mut place = context.source.slice(store.place.span).to_owned();
-    // The span of `m.insert(key, value)` lacks the key.
-    if let (true, Some(PathStep::Index { key, .. })) = (store.is_insert, store.place.path.last()) {
-        place += &format!("[{}]", context.source.slice(key.span));
-    }
-    let is_renewal = |it: &&Store| {
-        it.place.path.is_empty() && copy.is_in(it.place.root) && !reads(it.value, it.place.root)
-    };
-    Some(WriteBack {
-        store,
-        path,
-        exact,
-        place,
-        name: named.name.clone(),
-        declared: named.span,
-        renewals: flow
-            .stores
-            .iter()
-            .filter(is_renewal)
-            .map(|it| it.span)
-            .collect(),
-        copy,
-    })
-}
-
-/// Returns the copies that need a check at run time.
-pub(super) fn check(
-    context: &mut Context<'_>,
-    flows: &[Flow<'_>],
-) -> BTreeMap<Span, VecDeque<Vec<WatchedCopy>>> {
-    let mut write_backs = Vec::new();
-    for flow in flows.iter().filter(|flow| !flow.body.is_library) {
-        let stores = flow
-            .stores
-            .iter()
-            .filter_map(|store| write_back(context, flow, store));
-        write_backs.push((
-            flow,
-            Vec::from_iter(stores.filter(|it| is_copied(it, flows))),
-        ));
-    }
-    let stores = write_backs.iter().flat_map(|(_, stores)| stores);
-    let roots: BTreeSet<Root> = stores.map(|store| store.path.root).collect();
-    let mut watched: BTreeMap<Span, VecDeque<_>> = BTreeMap::new();
-    if roots.is_empty() {
-        return watched;
-    }
-    let summaries = summaries(context.instances, flows, &roots);
-    for (flow, stores) in &write_backs {
-        let mut copies: Vec<WatchedCopy> = Vec::new();
-        for store in stores {
-            let search = Search {
-                flow,
-                store,
-                all: stores,
-                summaries: &summaries,
-            };
-            match search.undone_change() {
-                Some(Undone::ByKeys(_))
-                    if copies
-                        .iter()
-                        .any(|it| it.stores.contains_key(&store.store.span)) => {}
-                Some(Undone::ByKeys(_)) if let Some(copy) = search.watch(context) => {
-                    copies.push(copy)
-                }
-                Some(Undone::Certainly(change) | Undone::ByKeys(change)) => {
-                    context.report(error(context, store, change))
-                }
-                None => {}
-            }
-        }
-        watched.entry(flow.body.span).or_default().push_back(copies);
-    }
-    watched
-}
-
-fn error(context: &Context<'_>, back: &WriteBack<'_>, change: Span) -> Diagnostic {
-    let WriteBack {
-        name, place, store, ..
-    } = back;
-    let message = format!("this stores an old copy of `{place}`, and so may undo a change");
-    let hint = format!(
-        "change `{place}` itself, or store `{name}` before the other change; to overwrite that change, add `.copy()` to the stored value"
-    );
-    Diagnostic::new(&codes::STALE_COPY, store.span, message)
-        .label(back.declared, "the copy is made here")
-        .label(change, "this may change the original")
-        .hint(hint)
-        .confirmed_by(Edit::calling(".copy()", store.value.span, context.source))
-}
-
-/// A `proc` returns a copy only if it reads the place.
-fn is_copied(store: &WriteBack<'_>, flows: &[Flow<'_>]) -> bool {
-    let Some(getter) = store.copy.getter else {
-        return true;
-    };
-    let callee = flows.iter().filter(|flow| flow.function == Some(getter));
-    callee.flat_map(|flow| &flow.graph.nodes).any(|node| {
-        matches!(&node.event, Event::Read(path) if path.root == store.path.root
-            && path.steps.len() <= store.path.steps.len()
-            && overlap(&path.steps, &store.path.steps))
-    })
-}
-
 /// A change of the original between the copy and the store.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-enum Undone {
+pub(super) enum Undone {
     /// It hits the original if two keys are equal.
     ByKeys(Span),
     Certainly(Span),
@@ -198,16 +29,16 @@ enum Effect {
     Changes(Undone),
 }
 
-struct Search<'s> {
-    flow: &'s Flow<'s>,
-    store: &'s WriteBack<'s>,
+pub(super) struct Search<'s> {
+    pub(super) flow: &'s Flow<'s>,
+    pub(super) store: &'s WriteBack<'s>,
     /// All write-backs of the body.
-    all: &'s [WriteBack<'s>],
-    summaries: &'s Summaries,
+    pub(super) all: &'s [WriteBack<'s>],
+    pub(super) summaries: &'s Summaries,
 }
 
 impl Search<'_> {
-    fn undone_change(&self) -> Option<Undone> {
+    pub(super) fn undone_change(&self) -> Option<Undone> {
         let store = self.store;
         let keys = store.exact.key_variables();
         let mut is_changed = !store.copy.is_plain;
@@ -278,6 +109,13 @@ impl Search<'_> {
 
     fn effect_of_call(&self, places: &[(usize, Target)], span: Span) -> Effect {
         let exact = &self.store.exact;
+        if self
+            .all
+            .iter()
+            .any(|it| it.store.span == span && self.is_same_copy(it))
+        {
+            return Effect::Nothing;
+        }
         if let Some((_, place)) = places
             .iter()
             .find(|(_, place)| place.path.root == exact.root)
@@ -291,10 +129,11 @@ impl Search<'_> {
             .into_iter()
             .copied()
             .flatten();
-        let given = Vec::from_iter(arguments.filter_map(|argument| match argument {
-            Argument::Value(value) => Some(self.flow.exact_key(value)),
-            Argument::Place(_) => None,
-        }));
+        let given = Vec::from_iter(
+            arguments
+                .filter_map(Argument::value)
+                .map(|it| self.flow.exact_key(it)),
+        );
         let mut keys = exact
             .steps
             .iter()
@@ -326,9 +165,25 @@ impl Search<'_> {
         other.copy.start == self.store.copy.start && other.exact == self.store.exact
     }
 
+    /// The first variable on the copy's way that is still in scope at the store. Those inside a later value are not.
+    fn first_visible_variable(&self) -> Option<LocalId> {
+        let variables = &self.store.copy.variables;
+        let mut inner = Declared::default();
+        walk::expr(&mut inner, self.store.store.value);
+        for local in variables {
+            if let Some(Initial::Value(value)) = self.flow.initial.get(local) {
+                walk::expr(&mut inner, value);
+            }
+        }
+        variables
+            .iter()
+            .copied()
+            .find(|local| !inner.0.contains(local))
+    }
+
     /// `None` if the original cannot be read at the place where the copy is made.
-    fn watch(&self, context: &Context<'_>) -> Option<WatchedCopy> {
-        let start = self.store.copy.start;
+    pub(super) fn watch(&self, context: &Context<'_>) -> Option<WatchedCopy> {
+        let start = self.first_visible_variable()?;
         let Some(Initial::Value(_)) = self.flow.initial.get(&start) else {
             return None;
         };
@@ -374,6 +229,28 @@ impl Search<'_> {
             renewals,
             stores: stores.map(|it| (it.store.span, message(it))).collect(),
         })
+    }
+}
+
+/// Collects the variables that code declares.
+#[derive(Default)]
+struct Declared(BTreeSet<LocalId>);
+
+impl Visitor for Declared {
+    fn statement(&mut self, statement: &Statement) {
+        if let StatementKind::Let { local, .. } = statement.kind {
+            self.0.insert(local);
+        }
+    }
+
+    fn expr(&mut self, expr: &Expr) {
+        if let ExprKind::If { arms, .. } = &expr.kind {
+            let bound = arms
+                .iter()
+                .flat_map(|arm| &arm.conditions)
+                .flat_map(|it| &it.bound);
+            self.0.extend(bound.map(|(local, _)| *local));
+        }
     }
 }
 

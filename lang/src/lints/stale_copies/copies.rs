@@ -124,12 +124,9 @@ impl Search<'_> {
             ExprKind::Arithmetic(_, left, right) if value.ty == self.ty => {
                 self.computed([&**left, right])
             }
-            // `{ ..account, visits: 0 }` reads the other fields from `account`.
+            // `{ ..account, visits: 0 }` reads the other fields from `account`, and so may a calculation in a field.
             ExprKind::Record(fields) if value.ty == self.ty => {
-                self.computed(fields.iter().filter_map(|field| match &field.kind {
-                    ExprKind::Field(base, _) => Some(&**base),
-                    _ => None,
-                }))
+                self.computed(fields.iter().flat_map(records_read))
             }
             ExprKind::Sorted(list) | ExprKind::ListSlice(list, ..) => self.computed([&**list]),
             ExprKind::ListComprehension { clause, .. }
@@ -164,6 +161,13 @@ impl Search<'_> {
     }
 
     fn field(&mut self, base: &Expr, index: usize) -> Option<Found> {
+        if let ExprKind::Local(local) = base.kind
+            && let Some(Type::Tuple { .. }) = self.context.types().get(base.ty)
+            && let Some(Initial::Value(tuple)) = self.flow.initial.get(&local)
+            && let Some(found) = self.part_of_tuple(tuple, index)
+        {
+            return Some(found.held_in(local));
+        }
         let found = self.source(base)?;
         if !matches!(self.context.types().get(base.ty), Some(Type::Option { .. })) {
             return Some(found.part(ExactStep::Field(index)));
@@ -177,6 +181,20 @@ impl Search<'_> {
                 Some(found.part(ExactStep::Field(index)))
             }
             _ => Some(found),
+        }
+    }
+
+    /// A part of `(a, b)`, or of the tuple that a function computes from its arguments.
+    fn part_of_tuple(&mut self, tuple: &Expr, index: usize) -> Option<Found> {
+        match &tuple.kind {
+            ExprKind::Record(parts) => self.source(parts.get(index)?),
+            ExprKind::Call(_, arguments) => {
+                let ty = self.context.types().fields(tuple.ty).get(index)?.ty;
+                let values = Vec::from_iter(arguments.iter().filter_map(Argument::value));
+                self.computed(values.iter().copied())
+                    .or_else(|| self.computed_record(&values, ty))
+            }
+            _ => None,
         }
     }
 
@@ -196,13 +214,7 @@ impl Search<'_> {
     }
 
     fn call(&mut self, function: FunctionId, arguments: &[Argument], ty: TypeId) -> Option<Found> {
-        let values: Vec<&Expr> = arguments
-            .iter()
-            .filter_map(|argument| match argument {
-                Argument::Value(value) => Some(value),
-                Argument::Place(_) => None,
-            })
-            .collect();
+        let values = Vec::from_iter(arguments.iter().filter_map(Argument::value));
         match (self.context.function_name_of(function), &values[..]) {
             (("list_get" | "list_get_or", true), [list, index, ..]) => self.entry(list, index),
             (("list_first", true), [list]) => {
@@ -210,10 +222,12 @@ impl Search<'_> {
                 self.entry(list, &zero)
             }
             (("option_get_or" | "value_copy", true), [value, ..]) => self.source(value),
-            _ if ty != self.ty && self.context.names.option_value(ty) != Some(self.ty) => None,
+            _ if ty != self.ty && self.context.names.option_value(ty) != Some(self.ty) => self
+                .computed_record(&values, ty)
+                .or_else(|| self.returned(function, &values, ty)),
             _ => self
                 .computed(values.iter().copied())
-                .or_else(|| self.returned(function, &values)),
+                .or_else(|| self.returned(function, &values, ty)),
         }
     }
 
@@ -226,16 +240,60 @@ impl Search<'_> {
         Some(Found { is_plain, ..found })
     }
 
-    /// The result of a `proc` such as `account(name)`, if the place is a record in the state and has that key.
-    fn returned(&self, function: FunctionId, arguments: &[&Expr]) -> Option<Found> {
-        let key = self.place.steps.last()?;
+    /// A record that is computed from another of its type, which holds the place.
+    fn computed_record(&mut self, operands: &[&Expr], ty: TypeId) -> Option<Found> {
+        if !self.context.types().is_in_place(ty) {
+            return None;
+        }
+        let place = self.place;
+        let mut records = operands.iter().filter(|operand| operand.ty == ty);
+        let found = records
+            .find_map(|record| self.source(record).filter(|it| place.is_within(&it.path)))?;
+        Some(Found {
+            is_plain: false,
+            ..found
+        })
+    }
+
+    /// The result of a `proc` such as `account(name)`, if the place is in an entry of the state that has this key.
+    fn returned(&self, function: FunctionId, arguments: &[&Expr], ty: TypeId) -> Option<Found> {
+        let types = self.context.types();
+        let last_key = self
+            .place
+            .steps
+            .iter()
+            .rposition(|step| matches!(step, ExactStep::Key(_)))?;
+        let is_entry = last_key + 1 == self.place.steps.len();
+        let content = self.context.names.option_value(ty).unwrap_or(ty);
         let is_getter = self.context.instances[function.0].acts
             && matches!(self.place.root, Root::State(_))
-            && self.context.types().is_in_place(self.ty)
-            && arguments.iter().any(|it| self.flow.exact_key(it) == *key);
+            && if is_entry {
+                content == self.ty
+            } else {
+                content != self.ty && types.is_in_place(content)
+            }
+            && arguments
+                .iter()
+                .any(|it| self.flow.exact_key(it) == self.place.steps[last_key]);
+        let mut entry = self.place.clone();
+        entry.steps.truncate(last_key + 1);
         is_getter.then(|| Found {
             getter: Some(function),
-            ..Found::at(self.place.clone())
+            ..Found::at(entry)
         })
+    }
+}
+
+/// The records whose fields a value is computed from.
+fn records_read(value: &Expr) -> Vec<&Expr> {
+    match &value.kind {
+        ExprKind::Field(base, _) => [vec![&**base], records_read(base)].concat(),
+        ExprKind::Arithmetic(_, left, right) => [records_read(left), records_read(right)].concat(),
+        ExprKind::Call(_, arguments) => arguments
+            .iter()
+            .filter_map(Argument::value)
+            .flat_map(records_read)
+            .collect(),
+        _ => Vec::new(),
     }
 }
