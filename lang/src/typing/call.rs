@@ -201,9 +201,17 @@ impl<'a> Checker<'a> {
         if found != expected {
             // The first argument of a method is what it is called on.
             let less = usize::from(is_method);
-            let place = (!is_method).then_some(declared.name.span);
-            self.wrong_count(name, expected - less, found.saturating_sub(less), place);
-            return None;
+            let names = Vec::from_iter(
+                declared.parameters[less..]
+                    .iter()
+                    .map(|it| it.name.text.as_str()),
+            );
+            let mut error = count_error(name, expected - less, found.saturating_sub(less))
+                .hint(format!("call it as `{}({})`", name.text, names.join(", ")));
+            if !is_method {
+                error = error.label(declared.name.span, "declared here");
+            }
+            return self.reject(error);
         }
         if declared.is_proc && self.scope.region == Region::Pure {
             let message = format!("a `fn` cannot call `{}`, which is a `proc`", name.text);

@@ -241,6 +241,10 @@ impl Checker<'_> {
                 .names
                 .near(name, fields.iter().map(|field| field.name.as_str())),
         };
+        let hint = hint.or_else(|| {
+            let names = Vec::from_iter(fields.iter().map(|field| field.name.as_str()));
+            (!names.is_empty()).then(|| format!("its fields are `{}`", names.join("`, `")).into())
+        });
         let error = self.unknown_member(&codes::UNKNOWN_FIELD, record, "field", name);
         self.reject(error.advise(hint))
     }
