@@ -25,8 +25,8 @@ fn reach(cause: Cause) -> Reach {
     use Cause::*;
     match cause {
         Failed | Refused | Malformed | NoHandler | Late | CaughtLimit => Reach::Line,
-        Undelivered | MissingFile | NothingNew | NoTime | PendingTimer | AbsentKey
-        | InvalidDate | BrokenInvariant | UncheckedInvariant => Reach::Run,
+        Undelivered | MissingFile | NothingNew | NoTime | PendingTimer | InvalidDate
+        | BrokenInvariant | UncheckedInvariant => Reach::Run,
         _ => Reach::File,
     }
 }

@@ -2,6 +2,7 @@
 
 use crate::options::files::FileArgs;
 use crate::options::printing::{Format, PrintArgs};
+use crate::options::table::TableArgs;
 use crate::options::{HistoryArgs, JobArgs};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
@@ -33,6 +34,8 @@ pub struct Input {
     pub(crate) line: Option<usize>,
     /// At least one.
     pub files: Vec<PathBuf>,
+    /// The files that its patterns would match but for the case of their letters.
+    pub(crate) near_misses: Vec<PathBuf>,
     pub args: FileArgs,
     pub history: HistoryArgs,
 }
@@ -44,8 +47,12 @@ pub struct Output {
     pub(crate) line: usize,
     pub message: String,
     pub file: PathBuf,
+    /// The names in braces for which no parameter was given.
+    pub(crate) lacking: Vec<String>,
     pub format: Format,
     pub args: PrintArgs,
+    pub(crate) table: TableArgs,
+    pub(crate) is_gzipped: bool,
 }
 
 impl Job {
@@ -57,6 +64,7 @@ impl Job {
             inputs: vec![Input {
                 line: None,
                 files,
+                near_misses: Vec::new(),
                 args: args.recorded.files.clone(),
                 history: HistoryArgs::default(),
             }],

@@ -24,6 +24,7 @@ pub mod plan;
 pub mod printer;
 pub mod read;
 pub mod replay;
+mod result_file;
 pub mod resume;
 pub mod schedule;
 mod shared;

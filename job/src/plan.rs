@@ -9,23 +9,21 @@ use crate::options::printing::{Format, PrintArgs};
 use crate::options::schedule::TimersBy;
 use crate::printer::{Printer, Printing};
 use crate::read::find_message;
+pub use crate::result_file::ResultFile;
 use crate::state::Carried;
 use pasc_console::exit::Failed;
-use pasc_console::file_kind::{FileKind, holds_trace};
-use pasc_console::sum::Sum;
-use pasc_console::target::{names_descriptor, protect_inputs};
 use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
 use pasc_traces::Whose;
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_traces::phrase::option;
 use pasc_traces::spelling::times;
 use pasc_vm::Program;
 use pasc_vm::process::Options;
 use pasc_vm::types::{Type, TypeTable};
-use std::fs::File;
-use std::io;
-use std::path::{Path, PathBuf};
+use std::collections::BTreeSet;
+use std::path::Path;
 
 pub struct Plan {
     pub subjects: Vec<Subject>,
@@ -53,66 +51,6 @@ pub struct Plan {
     /// Whether a result may replace a file that holds something else.
     pub replaces: bool,
     pub reports: Reports,
-}
-
-pub struct ResultFile {
-    pub path: PathBuf,
-    pub(crate) printing: Printing,
-    /// If its name has the number of the run: its name in the next run.
-    pub(crate) successor: Option<PathBuf>,
-    /// And its name in the run before.
-    pub(crate) predecessor: Option<PathBuf>,
-}
-
-impl ResultFile {
-    /// A device or a pipe is written to, and not replaced.
-    pub(crate) fn is_device(&self) -> bool {
-        names_descriptor(&self.path) || self.path.metadata().is_ok_and(|found| !found.is_file())
-    }
-
-    /// Somebody may have acted on a numbered result, so only the same bytes can replace it. Otherwise the state is older than its results.
-    pub(crate) fn protect_numbered(&self, new: &Sum) -> Result<(), Failed> {
-        let Some(successor) = &self.successor else {
-            return Ok(());
-        };
-        let mut old = Sum::default();
-        let differs =
-            match File::open(&self.path).and_then(|mut file| io::copy(&mut file, &mut old)) {
-                Ok(_) => old.value() != new.value(),
-                Err(error) if error.kind() == io::ErrorKind::NotFound => false,
-                Err(error) => return Err(Failed::read(self.path.display(), &error)),
-            };
-        if !differs && !successor.exists() {
-            return Ok(());
-        }
-        Err(Failed::file(
-            if differs { &self.path } else { successor }.display(),
-            "this result is from a run that the state does not have\n   \
-             = if that run has failed or you have taken it back, move this file and all later ones away; otherwise, restore the latest state",
-        ))
-    }
-
-    /// Refuses to replace a file that holds something else than earlier results.
-    pub(crate) fn protect(&self, plan: &Plan) -> Result<(), Failed> {
-        let mut fields = Vec::new();
-        for Subject { program, .. } in &plan.subjects {
-            let records = self
-                .printing
-                .only
-                .iter()
-                .flat_map(|name| find_message(program, name));
-            let all = records.flat_map(|record| program.types.fields(record));
-            fields.extend(all.map(|field| field.name.as_str()));
-        }
-        protect_inputs(&self.path)?;
-        if plan.replaces && !holds_trace(&self.path) {
-            return Ok(());
-        }
-        FileKind::Results(&fields).protect(&self.path).map_err(|mut failed| {
-            failed.text += "\n   = if it holds results with other columns or notes, which you no longer need, move it away, or add `--replace` once";
-            failed
-        })
-    }
 }
 
 /// What becomes of the outputs.
@@ -178,17 +116,14 @@ impl Plan {
                 looks: print.looks(&programs)?,
                 keeps_formulas: print.no_escape,
                 has_checksums: print.checksums,
+                ..Printing::default()
             };
             Printer::new(&printing, &processes, &mut Vec::new()).map(|_| printing)
         };
         let results = job.outputs.iter().map(|output| {
-            Ok(ResultFile {
-                path: output.file.clone(),
-                successor: None,
-                predecessor: None,
-                printing: printing(output.format, vec![output.message.clone()], &output.args)
-                    .map_err(|failed| failed.in_table(Some(output.line)))?,
-            })
+            printing(output.format, vec![output.message.clone()], &output.args)
+                .and_then(|printing| ResultFile::new(output, printing, &programs))
+                .map_err(|failed| failed.in_table(Some(output.line)))
         });
         let format = job.args.output.unwrap_or_default();
         for name in &args.only {
@@ -224,6 +159,14 @@ impl Plan {
         })
     }
 
+    /// For a dry run whose results people will read.
+    pub fn align_results(&mut self) {
+        for result in self.results.iter_mut().filter(|result| result.is_table()) {
+            result.printing.is_aligned = true;
+            result.printing.has_checksums = false;
+        }
+    }
+
     pub(crate) fn saves_state(&self) -> bool {
         self.state.is_some() && self.delivery == Delivery::Commit
     }
@@ -248,7 +191,17 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
         })
     });
     let folder = job.file.as_deref().and_then(Path::parent);
+    let used = BTreeSet::from_iter(job.files().chain(job.outputs.iter().map(|it| &it.file)));
+    let near_misses = job.inputs.iter().flat_map(|input| &input.near_misses);
+    let doubts = near_misses.filter(|file| !used.contains(file)).map(|file| {
+        let text = format!(
+            "{} differs from a pattern of the job only in the case of its letters; rename it, or let the pattern match both, as `*.[cC][sS][vV]` does",
+            file.display()
+        );
+        Doubt::new(Cause::OtherCase, text)
+    });
     Ok(Reading {
+        doubts: doubts.collect(),
         sources: sources.collect::<Result<_, Failed>>()?,
         folder: folder.map(Path::to_owned).unwrap_or_default(),
         ..Reading::default()

@@ -1,7 +1,7 @@
 //! The last stage of a run: turns frames into the bytes of an output format. It depends only on those frames.
 
 use crate::options::printing::Format;
-use crate::output::{Lines, Looks, MessageWriter};
+use crate::output::{Lines, Looks, MessageWriter, Packing};
 use crate::read::find_message;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
@@ -23,17 +23,21 @@ pub struct Printing {
     pub(crate) looks: Looks,
     pub(crate) keeps_formulas: bool,
     pub(crate) has_checksums: bool,
+    pub(crate) packing: Packing,
+    /// Whether a terminal gets these messages as a table.
+    pub(crate) is_aligned: bool,
 }
 
 impl Printing {
     pub(crate) fn stamper(&self) -> Option<Stamper> {
+        let delimiter = self.looks.table.delimiter.unwrap_or(b',');
         self.has_checksums
-            .then(|| Stamper::new(self.format == Format::Csv))
+            .then(|| Stamper::new((self.format == Format::Csv).then_some(delimiter)))
     }
 
     pub(crate) fn style(&self) -> Style {
         match self.format {
-            Format::Bodies | Format::Csv => self.looks.style(),
+            Format::Bodies | Format::Csv | Format::Lines => self.looks.style(),
             Format::Jsonl | Format::Frames => Style::Plain,
         }
     }
@@ -65,6 +69,8 @@ impl<'a> Printer<'a> {
     ) -> Result<Printer<'a>, Failed> {
         let mut printer = Printer {
             lines: match printing.format {
+                _ if printing.is_aligned => Some(Lines::Cells),
+                Format::Lines => Some(Lines::Plain),
                 Format::Jsonl => Some(Lines::Messages {
                     names_sender: processes.len() > 1,
                 }),
@@ -98,6 +104,13 @@ impl<'a> Printer<'a> {
                 phrase!("{} needs lines of text; each frame already has its number and a checksum of all its bytes", switch("checksums")),
             ).about("checksums", ""));
         }
+        if printing.has_checksums && printing.format == Format::Lines {
+            let text = phrase!(
+                "{} needs CSV or JSON, because a plain line has no place for a check",
+                switch("checksums")
+            );
+            return Err(Failed::usage(text).about("checksums", ""));
+        }
         for name in &printing.only {
             let found = processes.iter().map(|whose| {
                 Ok::<_, String>((&whose.program.types, find_message(whose.program, name)?))
@@ -123,7 +136,7 @@ impl<'a> Printer<'a> {
     }
 
     fn is_csv(&self) -> bool {
-        matches!(self.lines, Some(Lines::Csv { .. }))
+        matches!(self.lines, Some(Lines::Csv { .. } | Lines::Cells))
     }
 
     /// Appends what to print for a frame with these bytes. Returns whether that is the first line of its type with an invalid `Date`.
@@ -152,6 +165,12 @@ impl<'a> Printer<'a> {
             let had_invalid_date = writer.has_invalid_date;
             if writer.push(frame, out).is_some() {
                 return Ok(writer.has_invalid_date && !had_invalid_date);
+            }
+            if let Some(problem) = writer.take_problem() {
+                return Err(Failed::io(phrase!(
+                    "a message cannot be written: {}",
+                    problem
+                )));
             }
         }
         let Lines::Messages { names_sender } = lines else {
@@ -192,6 +211,11 @@ impl<'a> Printer<'a> {
     ) -> Result<(), Failed> {
         let name = std::fmt::from_fn(|f| f.write_str(&types.name(record)));
         match &self.columns {
+            _ if self.lines == Some(Lines::Plain) && types.fields(record).len() != 1 => {
+                Err(Failed::usage(format!(
+                    "`{name}` cannot be a plain line, because that needs a message with one field; put the line together in the program"
+                )))
+            }
             _ if !self.is_csv() => Ok(()),
             Some((fingerprint, _)) if *fingerprint == types.fingerprint(record) => Ok(()),
             Some((_, first)) => Err(Failed::usage(phrase!(
@@ -203,8 +227,10 @@ impl<'a> Printer<'a> {
                 option("only")
             ))),
             None => {
-                let names = Vec::from_iter(types.fields(record).iter().map(|field| &*field.name));
-                out.extend((names.join(",") + "\n").as_bytes());
+                let writer = self
+                    .lines
+                    .map(|lines| MessageWriter::new(types, record, lines, &self.looks));
+                out.extend(writer.iter().flat_map(MessageWriter::header));
                 self.columns = Some((types.fingerprint(record), types.name(record)));
                 Ok(())
             }

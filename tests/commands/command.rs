@@ -354,8 +354,7 @@ fn a_source_that_is_no_text_is_named_with_its_line() {
     let ran = pasc(&["check", &program]);
     assert_eq!(ran.code, 1, "{}", ran.err);
     assert!(
-        ran.err
-            .contains("latin1.pasc:2: byte 0xf6 is not UTF-8 text"),
+        ran.err.contains("latin1.pasc:2: this is not UTF-8 text"),
         "{}",
         ran.err
     );

@@ -215,10 +215,7 @@ fn programs_modules_and_listings_may_be_saved_as_on_windows() {
         assert_eq!(ran.code, 0, "{}", ran.err);
     }
     for (module, said) in [
-        (
-            &b"\n// gr\xf6\xdfer\n"[..],
-            "line 2: byte 0xf6 is not UTF-8",
-        ),
+        (&b"\n// gr\xf6\xdfer\n"[..], "line 2: this is not UTF-8"),
         (
             &vec![b' '; (1 << 20) + 1],
             "a source file has at most 1048576 bytes",

@@ -4,7 +4,7 @@ use crate::common::{file, folder, pasc, root, text};
 use std::process::{Command, Stdio};
 
 /// Everything that the command writes to a terminal.
-fn on_terminal(before: &str, args: &str, variables: &[(&str, &str)]) -> String {
+pub(super) fn on_terminal(before: &str, args: &str, variables: &[(&str, &str)]) -> String {
     let command = format!("{before}{} {args}", crate::common::executable());
     let output = Command::new("script")
         .args(["--quiet", "--command", &command, "/dev/null"])

@@ -84,6 +84,12 @@ impl Reading {
         self.sources.iter().any(Source::has_times)
     }
 
+    pub(crate) fn merges_inputs(&self) -> bool {
+        self.sources
+            .windows(2)
+            .any(|pair| pair.iter().all(Source::is_merged))
+    }
+
     /// Whether the ordinals that the records get from their files are not those of the run.
     pub(crate) fn is_rearranged(&self) -> bool {
         self.sources.len() > 1 || self.sources[0].order.is_some()

@@ -5,20 +5,21 @@
 mod beside;
 mod blame;
 pub mod keys;
+mod output;
 mod parse;
 pub mod patterns;
 
 pub use beside::with_settings_of_job;
 
-use crate::job::{Input, Job, Output, RUN, numbered, previous};
+use crate::job::{Input, Job, previous};
 use crate::options::files::FileArgs;
-use crate::options::printing::{Format, OutputArgs};
+use crate::options::printing::OutputArgs;
 use crate::options::settings::{Setting, Settings};
 use crate::options::{HistoryArgs, JobArgs, ProgramArgs};
 use pasc_console::exit::Failed;
-use pasc_console::file_kind::check_name;
 use pasc_console::links::resolved;
 use pasc_traces::near::did_you_mean;
+use patterns::Matches;
 use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -116,10 +117,11 @@ impl JobFile {
             outputs: Vec::new(),
             state: None,
         };
-        for (table, files) in self.inputs.iter().zip(self.files(test, changes)?) {
+        for (table, matches) in self.inputs.iter().zip(self.files(test, changes)?) {
             job.inputs.push(Input {
                 line: Some(table.line),
-                files,
+                files: matches.files,
+                near_misses: matches.near_misses,
                 args: layered::<FileArgs>([top, &table.entries, of_test])
                     .under(&given.recorded.files),
                 history: layered::<HistoryArgs>([&table.entries[..]]),
@@ -128,6 +130,7 @@ impl JobFile {
         job.state = self.state(&job, test.is_some())?;
         for table in &self.outputs {
             let mut args: OutputArgs = layered([top, &table.entries]);
+            args.table = layered([&table.entries[..]]);
             args.print = args.print.under(&given.print);
             let output = self.output(table, args, &job)?;
             job.outputs.push(output);
@@ -156,12 +159,12 @@ impl JobFile {
     }
 
     /// The files of each input.
-    fn files(&self, test: Option<&Test>, changes: &Changes) -> Result<Vec<Vec<PathBuf>>, Failed> {
-        let mut all = vec![Vec::new(); self.inputs.len()];
+    fn files(&self, test: Option<&Test>, changes: &Changes) -> Result<Vec<Matches>, Failed> {
+        let mut all = vec![Matches::default(); self.inputs.len()];
         for (name, file) in &changes.files {
             let found = match file.to_str() {
                 Some(pattern) => patterns::expand(Path::new(""), pattern),
-                None => Ok(vec![file.clone()]),
+                None => Ok(Matches::of(file.clone())),
             };
             let index = self.input_index(name.as_deref()).map_err(Failed::usage)?;
             all[index].extend(found.map_err(|error| Failed::read(file.display(), &error))?);
@@ -170,11 +173,11 @@ impl JobFile {
             let index = self.input_index(name.as_deref());
             all[index.map_err(|why| at(&self.path, files.line, why))?] = self.expand(files)?;
         }
-        for (input, files) in self.inputs.iter().zip(&mut all) {
-            if files.is_empty() {
-                *files = self.expand(&input.files)?;
+        for (input, matches) in self.inputs.iter().zip(&mut all) {
+            if matches.files.is_empty() {
+                *matches = self.expand(&input.files)?;
             }
-            if test.is_some() && files.contains(&"-".into()) {
+            if test.is_some() && matches.files.contains(&"-".into()) {
                 let problem = "a test cannot read stdin; give it a file for this input";
                 return Err(at(&self.path, input.line, problem));
             }
@@ -198,8 +201,8 @@ impl JobFile {
         }
     }
 
-    fn expand(&self, files: &Files) -> Result<Vec<PathBuf>, Failed> {
-        let mut all = Vec::new();
+    fn expand(&self, files: &Files) -> Result<Matches, Failed> {
+        let mut all = Matches::default();
         for name in &files.names {
             let failed =
                 |error| unreadable(&self.path, files.line, &self.folder().join(name), &error);
@@ -244,68 +247,6 @@ impl JobFile {
         self.reads(file) || used.any(|other| resolved(other) == place)
     }
 
-    fn output(&self, table: &Table, args: OutputArgs, job: &Job) -> Result<Output, Failed> {
-        let wrong = |problem: &str| Err(at(&self.path, table.files.line, problem));
-        let file = match &table.files.names[..] {
-            [name] if name == "-" => {
-                return wrong("to print a message on stdout, give it no `[output]`");
-            }
-            [name] => self.folder().join(name),
-            _ => return wrong("an output has one file"),
-        };
-        let place = resolved(&file);
-        let mut states = job
-            .state
-            .iter()
-            .flat_map(|file| [file.clone(), previous(file)]);
-        if states.any(|state| resolved(&state) == place) {
-            return wrong("this file holds the job's state; choose another name for the result");
-        }
-        if job.state.is_none() && table.files.names[0].contains(RUN) {
-            return wrong(
-                "only a job with a `state` counts its runs, so the name cannot have `{run}`",
-            );
-        }
-        if self.is_used(job, &numbered(&file, 1)) {
-            return wrong(&format!(
-                "{} is also an input of this job, or matches an input's pattern; choose another name or folder for the result",
-                file.display()
-            ));
-        }
-        let is_device = file.exists() && !file.is_file();
-        if !is_device
-            && job
-                .outputs
-                .iter()
-                .any(|other| resolved(&other.file) == place)
-        {
-            return wrong("another output has the same file; each type of message needs its own");
-        }
-        if let Some(part) = placeholder(&table.files.names[0].replace(RUN, "")) {
-            return wrong(&format!(
-                "pasc does not fill in `{part}`; only `{RUN}` stands for something, the number of the run"
-            ));
-        }
-        check_name(&file).or_else(|problem| wrong(&problem).map(drop))?;
-        let Some(format) = args.format.or(Format::of_name(&file)) else {
-            return wrong(
-                "the name must end in `.csv` or `.jsonl`, unless the table has a key such as `format = \"csv\"`",
-            );
-        };
-        if !format.fits(&file) {
-            return wrong(
-                "this name says another format than the key `format`; change one of them",
-            );
-        }
-        Ok(Output {
-            line: table.line,
-            message: table.name.clone(),
-            file,
-            format,
-            args: args.print,
-        })
-    }
-
     /// Whether the job or one of its tests would read a file.
     pub fn reads(&self, file: &Path) -> bool {
         let of_tests = self.tests.iter().flat_map(|test| &test.inputs);
@@ -322,12 +263,6 @@ impl JobFile {
     pub(crate) fn folder(&self) -> &Path {
         self.path.parent().unwrap_or(Path::new(""))
     }
-}
-
-/// The first part of a name that is in braces.
-fn placeholder(name: &str) -> Option<&str> {
-    let rest = &name[name.find('{')?..];
-    Some(&rest[..=rest.find('}')?])
 }
 
 /// The options of `T` that these parts of the file set. A later part replaces only its own settings.

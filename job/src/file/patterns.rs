@@ -1,8 +1,9 @@
 //! File names with `*`, `?` and `[…]`, as a shell reads them.
 
+use alphanumeric_sort::compare_path;
 use glob::{MatchOptions, Pattern};
 use pasc_console::links::resolved;
-use std::io;
+use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 
 const LIKE_A_SHELL: MatchOptions = MatchOptions {
@@ -20,52 +21,118 @@ pub fn escaped(path: &Path) -> String {
     Pattern::escape(&path.to_string_lossy())
 }
 
-/// The files for a name or a pattern, in the order of their names. There is at least one.
-pub(super) fn expand(folder: &Path, name: &str) -> io::Result<Vec<PathBuf>> {
+/// What a name or a pattern has found, in the order of the names, and of the numbers in them.
+#[derive(Clone, Default)]
+pub(super) struct Matches {
+    pub(super) files: Vec<PathBuf>,
+    /// The files that would match but for the case of their letters.
+    pub(super) near_misses: Vec<PathBuf>,
+}
+
+impl Matches {
+    pub(super) fn of(file: PathBuf) -> Matches {
+        Matches {
+            files: vec![file],
+            near_misses: Vec::new(),
+        }
+    }
+
+    pub(super) fn extend(&mut self, other: Matches) {
+        self.files.extend(other.files);
+        self.near_misses.extend(other.near_misses);
+    }
+}
+
+/// Finds at least one file.
+pub(super) fn expand(folder: &Path, name: &str) -> io::Result<Matches> {
     if name == "-" {
-        return Ok(vec![name.into()]);
+        return Ok(Matches::of(name.into()));
     }
     let path = folder.join(name);
     if !is_pattern(name) || path.exists() {
-        return path.metadata().map(|_| vec![path]);
+        return path.metadata().map(|_| Matches::of(path));
     }
-    let pattern = Path::new(&escaped(folder)).join(name);
-    // `glob` would skip a name that is not UTF-8, or panic on it.
-    for start in pattern.ancestors() {
-        if is_pattern(&start.file_name().unwrap_or_default().to_string_lossy()) {
-            refuse_unreadable_names(&start.with_file_name("."))?;
+    // Each path so far, and whether its case matches.
+    let mut paths = vec![(folder.to_owned(), true)];
+    for part in Path::new(name) {
+        let text = part.to_string_lossy();
+        if !is_pattern(&text) {
+            paths.iter_mut().for_each(|(path, _)| path.push(part));
+            continue;
+        }
+        let pattern = pattern(&text)?;
+        let lower = self::pattern(&text.to_lowercase()).unwrap_or_default();
+        for (folder, is_exact) in std::mem::take(&mut paths) {
+            let entries = found(&folder, Path::new(".").join(&folder).read_dir())?;
+            for entry in entries.into_iter().flatten() {
+                let own = entry?.file_name();
+                let text = own.to_string_lossy();
+                let is_match = pattern.matches_with(&text, LIKE_A_SHELL);
+                if is_match || lower.matches_with(&text.to_lowercase(), LIKE_A_SHELL) {
+                    paths.push((folder.join(&own), is_exact && is_match));
+                }
+            }
         }
     }
-    let found = glob::glob_with(&pattern.to_string_lossy(), LIKE_A_SHELL);
-    let found = found.map_err(io::Error::other)?;
-    let mut files = found
-        .collect::<Result<Vec<_>, _>>()
-        .map_err(io::Error::other)?;
-    files.retain(|file| !file.is_dir());
-    files.sort();
-    if files.is_empty() {
-        return Err(io::Error::other("no file matches this pattern"));
+    paths.sort_by(|(left, _), (right, _)| compare_path(left, right).then(left.cmp(right)));
+    let mut matches = Matches::default();
+    for (path, is_exact) in paths {
+        if found(&path, path.symlink_metadata())?.is_none() || path.is_dir() {
+            continue;
+        } else if !is_exact {
+            matches.near_misses.push(path);
+        } else if path.to_str().is_some() {
+            let path = path.strip_prefix(".").unwrap_or(&path);
+            matches.files.push(path.to_owned());
+        } else {
+            return Err(io::Error::other(format!(
+                "the name of {} is not UTF-8; rename it",
+                path.display()
+            )));
+        }
     }
-    Ok(files)
+    match (&matches.files[..], matches.near_misses.first()) {
+        ([], None) => Err(io::Error::other("no file matches this pattern")),
+        ([], Some(near)) => Err(io::Error::other(format!(
+            "no file matches this pattern; {} differs in the case of its letters",
+            near.display()
+        ))),
+        _ => Ok(matches),
+    }
 }
 
-fn refuse_unreadable_names(folders: &Path) -> io::Result<()> {
-    let found = glob::glob(&folders.to_string_lossy()).map_err(io::Error::other)?;
-    let entries = found
-        .flatten()
-        .flat_map(std::fs::read_dir)
-        .flatten()
-        .flatten();
-    for entry in entries {
-        if entry.file_name().to_str().is_none() {
-            let problem = format!(
-                "the name of {} is not UTF-8; rename it",
-                entry.path().display()
-            );
-            return Err(io::Error::other(problem));
+/// `None` if there is no such file or folder. Any other error could hide a file that matches.
+fn found<T>(path: &Path, result: io::Result<T>) -> io::Result<Option<T>> {
+    match result {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => {
+            Ok(None)
         }
+        Err(error) => Err(io::Error::other(format!("{}: {error}", path.display()))),
+        Ok(value) => Ok(Some(value)),
     }
-    Ok(())
+}
+
+/// Refuses what would mean something else in bash.
+fn pattern(text: &str) -> io::Result<Pattern> {
+    let has_braces = text
+        .split_once('{')
+        .is_some_and(|(_, rest)| rest.contains(',') || rest.contains(".."));
+    let syntax = ["**", "[:", "\\", "+(", "@(", "!("];
+    let unknown = syntax
+        .into_iter()
+        .find(|it| text.contains(it))
+        .or(has_braces.then_some("{…}"));
+    if let Some(unknown) = unknown {
+        return Err(io::Error::other(format!(
+            "a pattern cannot have `{unknown}`, only `*`, `?` and `[…]`; a list such as [\"*.csv\", \"*/*.csv\"] joins several"
+        )));
+    }
+    Pattern::new(&negated(text)).map_err(io::Error::other)
+}
+
+/// The library knows only one of the two ways to negate a class.
+fn negated(text: &str) -> String {
+    text.replace("[^", "[!")
 }
 
 /// Whether a name or a pattern covers a file, which need not exist.
@@ -79,7 +146,7 @@ pub(super) fn covers(folder: &Path, name: &str, file: &Path) -> bool {
     pattern.extend(rest);
     // A link counts under its own name too.
     let link = resolved(file.parent().unwrap_or(file)).join(file.file_name().unwrap_or_default());
-    Pattern::new(&pattern.to_string_lossy()).is_ok_and(|pattern| {
+    Pattern::new(&negated(&pattern.to_string_lossy())).is_ok_and(|pattern| {
         let is_match = |path: &Path| pattern.matches_path_with(path, LIKE_A_SHELL);
         is_match(&link) || is_match(&resolved(file))
     })

@@ -1,69 +1,35 @@
 //! The options for reading other systems' files. Each input of a job has its own.
 
 use super::settings::{Settings, settings};
+use super::values::{
+    CLOCK_CHANGES, MARKS, ORDERS, UNITS, check_fields, date_format, delimiter, encoding, one_of,
+    wrong,
+};
 use crate::read::find_message;
 use clap::{Args, ValueEnum};
-use encoding_rs::Encoding;
 use pasc_console::exit::Failed;
-use pasc_traces::near::did_you_mean;
 use pasc_traces::options::{FieldOptions, Options, TableOptions, Text};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option, setting};
-use pasc_traces::spelling::numbers::Mark;
-use pasc_traces::spelling::times::{self, DateOrder};
-use pasc_traces::spelling::zones::{ClockChange, Zone};
-use pasc_traces::spelling::{Setting, formats, names};
+use pasc_traces::spelling::times;
+use pasc_traces::spelling::zones::Zone;
+use pasc_traces::spelling::{Setting, names};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
-use pasc_vm::types::{Type, TypeId};
 
 const FILES: &str = "Options for other systems' files";
 
-pub const MARKS: [(&str, Mark); 5] = [
-    ("point", Mark::Point),
-    ("comma", Mark::Comma),
-    ("either", Mark::Either),
-    (".", Mark::Point),
-    (",", Mark::Comma),
-];
-pub const ORDERS: [(&str, DateOrder); 3] = [
-    ("dmy", DateOrder::Dmy),
-    ("mdy", DateOrder::Mdy),
-    ("ymd", DateOrder::Ymd),
-];
-pub const DELIMITERS: [(&str, u8); 6] = [
-    ("comma", b','),
-    ("semicolon", b';'),
-    ("tab", b'\t'),
-    ("bar", b'|'),
-    ("space", b' '),
-    ("\\t", b'\t'),
-];
-const CLOCK_CHANGES: [(&str, ClockChange); 2] = [
-    ("earlier", ClockChange::Earlier),
-    ("later", ClockChange::Later),
-];
 /// Options that exclude each other.
-const RIVALS: [[&str; 2]; 7] = [
+const RIVALS: [[&str; 2]; 8] = [
     ["as", "type-field"],
     ["layout", "records"],
     ["layout", "delimiter"],
     ["layout", "footer"],
+    ["layout", "skip-row"],
     ["layout", "no-header"],
     ["layout", "short-rows"],
     ["no-quotes", "backslash-escapes"],
 ];
-const SECOND_NANOS: i64 = 1_000_000_000;
-const UNITS: [(&str, i64); 7] = [
-    ("d", 86_400 * SECOND_NANOS),
-    ("h", 3600 * SECOND_NANOS),
-    ("m", 60 * SECOND_NANOS),
-    ("s", SECOND_NANOS),
-    ("ms", 1_000_000),
-    ("us", 1000),
-    ("ns", 1),
-];
-
 /// How to put the records of an input in order.
 #[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub enum Order {
@@ -112,9 +78,12 @@ pub struct FileArgs {
     /// Skip exactly this many lines at the top [default: find the header]
     #[arg(long, value_name = "COUNT", help_heading = FILES)]
     pub skip_lines: Option<u64>,
-    /// End the table before the first line that starts with this text
+    /// End the table before the line that starts with this text, which each file must have
     #[arg(long, value_name = "TEXT", help_heading = FILES)]
     pub footer: Option<String>,
+    /// Leave out each row without a date that starts with this label, or each row that has it in this column; can be repeated
+    #[arg(long, value_name = "[COLUMN=]TEXT", help_heading = FILES)]
+    pub skip_row: Vec<String>,
     /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
     #[arg(long, help_heading = FILES)]
     pub no_header: bool,
@@ -133,15 +102,21 @@ pub struct FileArgs {
     /// Read the cells that a short row lacks as empty
     #[arg(long, help_heading = FILES)]
     short_rows: bool,
-    /// Encoding, such as `windows-1251` [default: detect UTF-8, UTF-16 or Windows-1252]
+    /// Encoding, such as `windows-1252` [default: UTF-8, or what a byte order mark says]
     #[arg(long, value_name = "NAME", help_heading = FILES)]
-    encoding: Option<String>,
+    pub encoding: Option<String>,
     /// Decimal mark of numbers such as `1,250`: `point` or `comma`; `either` lets a field mix `1.5` and `1,5`
     #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
     pub decimal_mark: Vec<String>,
-    /// Allow this currency or unit before or after a number
+    /// Allow this currency or unit before or after a number; a field can have several
     #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES)]
     pub symbol: Vec<String>,
+    /// Read `19%` in this field as 0.19
+    #[arg(long, value_name = "FIELD", help_heading = FILES)]
+    pub percent: Vec<String>,
+    /// Accept a JSON file in which no record has this field
+    #[arg(long, value_name = "FIELD", help_heading = FILES)]
+    pub rare: Vec<String>,
     /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
     #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES)]
     pub date_order: Vec<String>,
@@ -175,8 +150,8 @@ pub struct FileArgs {
 }
 settings!(
     FileArgs: message as "as", type_field, time_field, sender_field, body_field, records, layout, delimiter, skip_lines,
-    footer, no_header, no_quotes, backslash_escapes, keep_spaces, unescape, short_rows, encoding, decimal_mark, symbol,
-    date_order, date_format, time_unit, zone, clock_change, utc_offset, null, column, order, malformed_as
+    footer, skip_row, no_header, no_quotes, backslash_escapes, keep_spaces, unescape, short_rows, encoding, decimal_mark, symbol,
+    percent, rare, date_order, date_format, time_unit, zone, clock_change, utc_offset, null, column, order, malformed_as
 );
 
 /// An option about values: its name, what was given, and how to read that.
@@ -203,8 +178,7 @@ impl FileArgs {
                 one_of(&ORDERS, text).map(Setting::DateOrder)
             }),
             ("date-format", &self.date_format, |text| {
-                let format = formats::is_valid(text).then(|| Setting::DateFormat(text.to_owned()));
-                format.ok_or_else(|| "a format such as `%Y-%m-%d %H:%M:%S %z`, without `%Z`".into())
+                date_format(text).map(Setting::DateFormat)
             }),
             ("time-unit", &self.time_unit, |text| {
                 one_of(&UNITS, text).map(Setting::UnitNanos)
@@ -231,6 +205,15 @@ impl FileArgs {
         ]
     }
 
+    /// The options that only name a field: each with its name, the field and its setting.
+    fn field_switches(&self) -> impl Iterator<Item = (&'static str, &String, Setting)> {
+        let percent = self
+            .percent
+            .iter()
+            .map(|field| ("percent", field, Setting::Percent));
+        percent.chain(self.rare.iter().map(|field| ("rare", field, Setting::Rare)))
+    }
+
     /// Refuses an option that could have no effect.
     fn refuse_unusable(&self, programs: &[&Program]) -> Result<(), Failed> {
         if self.is_foreign() {
@@ -249,7 +232,7 @@ impl FileArgs {
             .iter()
             .any(|program| !Marks::of(program).open.is_empty())
         {
-            usable.push("column");
+            usable.extend(["column", "percent"]);
             usable.extend(self.value_options().map(|(option, ..)| option));
         }
         let settings = self.settings();
@@ -287,6 +270,10 @@ impl FileArgs {
                     .map(|field| (option, field)),
             );
         }
+        fields.extend(
+            self.field_switches()
+                .map(|(option, field, _)| (option, field.clone())),
+        );
         let columns = options
             .fields
             .columns
@@ -299,10 +286,6 @@ impl FileArgs {
 
     pub fn options(&self) -> Result<Options, Failed> {
         super::refuse_rivals(self, &RIVALS)?;
-        let wrong = |key: &str, text: &str, expected: Phrase| {
-            let problem = phrase!("{}: expected {}, found `{text}`", option(key), expected);
-            Failed::usage(problem).about(key, text)
-        };
         let field_of = |text: &String| super::by_field(text).0;
         let has_offset = |field| self.utc_offset.iter().any(|text| field_of(text) == field);
         if self.zone.iter().map(field_of).any(has_offset) {
@@ -316,7 +299,18 @@ impl FileArgs {
         if self.footer.as_deref() == Some("") {
             return Err(wrong("footer", "", "the start of a line".into()));
         }
+        if let Some(text) = self
+            .skip_row
+            .iter()
+            .find(|text| text.is_empty() || text.ends_with('='))
+        {
+            return Err(wrong("skip-row", text, "the label of a row".into()));
+        }
         let mut fields = FieldOptions::default();
+        let switches = self
+            .field_switches()
+            .map(|(_, field, setting)| (Some(field.clone()), setting));
+        fields.settings.extend(switches);
         for (option, given, read) in self.value_options() {
             for text in given {
                 let (field, value) = super::by_field(text);
@@ -333,24 +327,6 @@ impl FileArgs {
                     .map_err(|_| wrong("column", text, "FIELD=COLUMN".into()))?,
             );
         }
-        let encoding = self.encoding.as_deref().map(|name| {
-            let labels = [name.to_owned(), name.replace('-', "")];
-            let known = labels
-                .iter()
-                .find_map(|label| Encoding::for_label_no_replacement(label.as_bytes()));
-            known.ok_or_else(|| {
-                wrong(
-                    "encoding",
-                    name,
-                    "a name such as `windows-1250`, `macintosh` or `shift_jis`".into(),
-                )
-            })
-        });
-        let delimiter = self.delimiter.as_deref().map(|text| match text.as_bytes() {
-            [byte] if !b"\"\r\n".contains(byte) => Ok(*byte),
-            _ => one_of(&DELIMITERS, text)
-                .map_err(|_| wrong("delimiter", text, "one ASCII character, or `tab`".into())),
-        });
         Ok(Options {
             message: self.message.clone(),
             type_field: self.type_field.clone(),
@@ -359,13 +335,13 @@ impl FileArgs {
             body_field: self.body_field.clone(),
             records: self.records.clone(),
             malformed_as: self.malformed_as.clone(),
-            encoding: encoding.transpose()?,
+            encoding: self.encoding.as_deref().map(encoding).transpose()?,
             text: self.layout.map(|layout| match layout {
                 TextLayout::Lines => Text::Lines,
                 TextLayout::AccessLog => Text::AccessLog,
             }),
             table: TableOptions {
-                delimiter: delimiter.transpose()?,
+                delimiter: self.delimiter.as_deref().map(delimiter).transpose()?,
                 skipped_lines: self.skip_lines,
                 has_no_header: self.no_header,
                 has_no_quotes: self.no_quotes,
@@ -374,50 +350,9 @@ impl FileArgs {
                 unescapes: self.unescape,
                 has_short_rows: self.short_rows,
                 footer: self.footer.clone(),
+                skipped_rows: self.skip_row.clone(),
             },
             fields,
         })
     }
-}
-
-/// Refuses a name that is no field of these programs.
-/// `names` pairs each field with the option that mentions it.
-pub(super) fn check_fields<'n>(
-    programs: &[&Program],
-    names: impl IntoIterator<Item = (&'n str, &'n String)>,
-) -> Result<(), Failed> {
-    let known = std::cell::LazyCell::new(|| {
-        Vec::from_iter(programs.iter().flat_map(|program| field_names(program)))
-    });
-    let Some((option, unknown)) = names.into_iter().find(|(_, name)| !known.contains(name)) else {
-        return Ok(());
-    };
-    let hint = did_you_mean(unknown, known.iter().map(String::as_str));
-    Err(Failed::usage(format!(
-        "the program has no field `{unknown}`; if you have deleted the field, delete this entry too, and otherwise write the name of the program's field before `=`{hint}"
-    )).about(option, &format!("{unknown}=")))
-}
-
-/// The error lists the choices.
-fn one_of<T: Copy>(choices: &[(&str, T)], text: &str) -> Result<T, Phrase> {
-    let found = choices.iter().find(|(name, _)| *name == text);
-    found.map(|(_, value)| *value).ok_or_else(|| {
-        let names = Vec::from_iter(choices.iter().map(|(name, _)| *name)).join("`, `");
-        phrase!("one of `{names}`")
-    })
-}
-
-/// Each field, as `amount` and as `Payment.amount`.
-fn field_names(program: &Program) -> Vec<String> {
-    let mut known = Vec::new();
-    for ty in (0..).map_while(|id| program.types.get(TypeId(id))) {
-        if let Type::Record { name, fields } = ty {
-            known.extend(
-                fields
-                    .iter()
-                    .flat_map(|field| [field.name.clone(), format!("{name}.{}", field.name)]),
-            );
-        }
-    }
-    known
 }

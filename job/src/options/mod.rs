@@ -8,6 +8,8 @@ pub mod params;
 pub mod printing;
 pub mod schedule;
 pub mod settings;
+pub(crate) mod table;
+pub mod values;
 pub mod words;
 
 use crate::allowance::Allowance;

@@ -1,7 +1,8 @@
 //! The options that decide how outputs are printed.
 
-use super::files::check_fields;
 use super::settings::settings;
+use super::table::TableArgs;
+use super::values::check_fields;
 use crate::output::Looks;
 use clap::{Args, ValueEnum};
 use pasc_console::exit::Failed;
@@ -23,6 +24,8 @@ pub enum Format {
     Bodies,
     /// A header, and one row per message; all messages must have one type
     Csv,
+    /// One line of plain text per message, which must have one field
+    Lines,
     /// The binary frames that are sent over the network
     Frames,
 }
@@ -40,7 +43,7 @@ impl Format {
     /// The format of a result, which holds one type of message.
     pub(crate) fn of_name(file: &Path) -> Option<Format> {
         match file.extension()?.to_ascii_lowercase().to_str()? {
-            "csv" => Some(Format::Csv),
+            "csv" | "tsv" => Some(Format::Csv),
             "jsonl" | "ndjson" => Some(Format::Bodies),
             "frames" => Some(Format::Frames),
             _ => None,
@@ -84,8 +87,10 @@ pub(crate) struct OutputArgs {
     pub format: Option<Format>,
     #[command(flatten)]
     pub print: PrintArgs,
+    #[command(flatten)]
+    pub table: TableArgs,
 }
-settings!(OutputArgs: format, print);
+settings!(OutputArgs: format, print, table);
 
 impl PrintArgs {
     pub(crate) fn looks(&self, programs: &[&Program]) -> Result<Looks, Failed> {
@@ -110,6 +115,7 @@ impl PrintArgs {
                 Some(DurationForm::Micros) => Durations::Micros,
             },
             places,
+            ..Looks::default()
         })
     }
 }

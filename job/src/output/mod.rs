@@ -1,9 +1,15 @@
 //! Writes the outputs of a run as lines of JSON or CSV, by a [plan] for each type of message.
 
+mod aligned;
 mod csv;
+mod packing;
 mod plan;
 #[cfg(test)]
 mod tests;
+
+pub(crate) use aligned::aligned;
+pub(crate) use csv::{Column, Table};
+pub(crate) use packing::{Packer, Packing};
 
 use csv::Rows;
 use pasc_traces::json::{self, Style};
@@ -11,6 +17,7 @@ use pasc_traces::notation::body::Cursor;
 use pasc_traces::notation::places::Places;
 use pasc_traces::notation::write::{Forms, write_first};
 use pasc_traces::numbers;
+use pasc_traces::phrase::Phrase;
 use pasc_traces::spelling::times::Durations;
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
@@ -44,6 +51,7 @@ pub(crate) struct Looks {
     /// Pads decimals and floats to this many digits after the point, and never rounds. Each entry is for all fields, or for one
     /// that is named as `net` or `Invoice.net`.
     pub places: Vec<(Option<String>, u32)>,
+    pub table: Table,
 }
 
 impl Looks {
@@ -66,6 +74,10 @@ pub enum Lines {
         /// Whether a reader is to remove a `'` in front of a formula.
         escapes_quotes: bool,
     },
+    /// The only field, as it is.
+    Plain,
+    /// Cells without control characters, and with tabs between them, for [`aligned`].
+    Cells,
 }
 
 /// Writes the messages of one type.
@@ -105,17 +117,10 @@ impl<'p> MessageWriter<'p> {
                 }
             }
             Lines::Bodies => Layout::Bodies(Plan::new(style, places, types, record)),
-            Lines::Csv {
-                escapes_formulas,
-                escapes_quotes,
-            } => {
-                let rows = Rows {
-                    escapes_formulas,
-                    escapes_quotes,
-                    escaped: 0,
-                };
-                Layout::Csv(rows, Member::all(style, places, types, record))
-            }
+            Lines::Csv { .. } | Lines::Plain | Lines::Cells => Layout::Csv(
+                Rows::new(lines, &looks.table, types, record),
+                Member::all(style, places, types, record),
+            ),
         };
         MessageWriter {
             types,
@@ -147,6 +152,22 @@ impl<'p> MessageWriter<'p> {
         }
         self.has_invalid_date |= pen.has_invalid_date;
         Some(())
+    }
+
+    /// The first line of a table, if it has a header.
+    pub(crate) fn header(&self) -> &[u8] {
+        match &self.layout {
+            Layout::Csv(rows, _) => &rows.header,
+            _ => &[],
+        }
+    }
+
+    /// Why the last message, although it has the right type, could not be written without loss.
+    pub(crate) fn take_problem(&mut self) -> Option<Phrase> {
+        match &mut self.layout {
+            Layout::Csv(rows, _) => rows.problem.take(),
+            _ => None,
+        }
     }
 
     /// The cells that got a `'` in front, so that a spreadsheet does not run them.

@@ -150,6 +150,7 @@ fn a_plan_writes_what_the_general_writer_does() {
                 (Some("net".to_owned()), 3),
                 (Some("field_24".to_owned()), 18),
             ],
+            ..Looks::default()
         };
         let all_lines = [
             Lines::Messages { names_sender: true },
@@ -213,6 +214,7 @@ fn row_of(object: &str) -> String {
         } else if text.contains([',', ';', '\t', '|', '"', '\n', '\r'])
             || text.trim_matches(' ') != text
             || text.starts_with('\u{feff}')
+            || members.len() == 1 && text.trim().is_empty()
         {
             format!("\"{}\"", text.replace('"', "\"\""))
         } else {

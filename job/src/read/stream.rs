@@ -1,42 +1,17 @@
-//! The first stage of reading: unpacks gzip, and converts an encoding that an option names.
+//! The first stage of reading: unpacks gzip, and refuses binary formats.
 
+use crate::read::other_formats::BINARY;
 use crate::read::tally::{SharedTally, Tallied};
-use encoding_rs::{Decoder, DecoderResult, Encoding};
-use flate2::read::MultiGzDecoder;
+use flate2::bufread::GzDecoder;
 use pasc_traces::frames;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
 
 const BUFFER_BYTES: usize = 1 << 16;
 const GZIP: &[u8] = b"\x1f\x8b";
-/// The first bytes of files that pasc does not read, and what to do with each.
-const UNSUPPORTED: [(&[u8], &str); 7] = [
-    (
-        b"PK\x03\x04",
-        "a workbook or ZIP archive; save the sheet as CSV, or unpack the archive",
-    ),
-    (
-        b"\xd0\xcf\x11\xe0",
-        "an Excel workbook; save the sheet as CSV",
-    ),
-    (b"PAR1\x15", "a Parquet file; export it as CSV or JSON"),
-    (b"%PDF-", "a PDF file; ask for an export as CSV or JSON"),
-    (
-        b"\x28\xb5\x2f\xfd",
-        "compressed with zstd; pipe it through `zstd -dc`, and read `-`",
-    ),
-    (
-        b"\xfd7zXZ",
-        "compressed with xz; pipe it through `xz -dc`, and read `-`",
-    ),
-    (
-        b"BZh91AY",
-        "compressed with bzip2; pipe it through `bzip2 -dc`, and read `-`",
-    ),
-];
 
 /// The bytes that the digest of a file covers.
 pub fn unpack(source: Box<dyn Read + Send>) -> io::Result<BufReader<Box<dyn Read + Send>>> {
-    Ok(Stream::unpacked(source)?.input)
+    Ok(Stream::new(source)?.input)
 }
 
 /// The unpacked bytes of one file.
@@ -49,36 +24,27 @@ pub struct Stream {
 }
 
 impl Stream {
-    /// Reads just enough to recognise the kind of file.
-    pub fn new(
-        source: Box<dyn Read + Send>,
-        encoding: Option<&'static Encoding>,
-    ) -> io::Result<Stream> {
-        Stream::unpacked(source)?.converted(encoding)
-    }
-
     /// Like [`Stream::new`], and keeps a tally of the bytes.
-    pub(crate) fn tallied(
-        source: Box<dyn Read + Send>,
-        encoding: Option<&'static Encoding>,
-        tally: SharedTally,
-    ) -> io::Result<Stream> {
-        let mut stream = Stream::unpacked(source)?;
+    pub(crate) fn tallied(source: Box<dyn Read + Send>, tally: SharedTally) -> io::Result<Stream> {
+        let mut stream = Stream::new(source)?;
         debug_assert!(stream.input.buffer().is_empty(), "bytes would be lost");
         let source = stream.input.into_inner();
         stream.input = BufReader::with_capacity(BUFFER_BYTES, Box::new(Tallied { source, tally }));
-        stream.converted(encoding)
+        Ok(stream)
     }
 
-    fn unpacked(source: Box<dyn Read + Send>) -> io::Result<Stream> {
+    /// Reads just enough to recognise the kind of file.
+    pub fn new(source: Box<dyn Read + Send>) -> io::Result<Stream> {
         let mut stream = Stream::plain(source, false)?;
         if stream.first == GZIP {
             // With a small buffer, the decoder could wait for input while it still holds output.
-            let unpacked =
-                BufReader::with_capacity(BUFFER_BYTES, Unpacked(MultiGzDecoder::new(stream.input)));
+            let unpacked = BufReader::with_capacity(
+                BUFFER_BYTES,
+                Unpacked(Some(GzDecoder::new(stream.input))),
+            );
             stream = Stream::plain(Box::new(unpacked), true)?;
         }
-        if let Some((_, what)) = UNSUPPORTED.iter().find(|(magic, _)| stream.first == *magic) {
+        if let Some((_, what)) = BINARY.iter().find(|(magic, _)| stream.first == *magic) {
             return Err(io::Error::new(
                 ErrorKind::InvalidData,
                 format!("it is {what}"),
@@ -87,22 +53,10 @@ impl Stream {
         Ok(stream)
     }
 
-    fn converted(self, encoding: Option<&'static Encoding>) -> io::Result<Stream> {
-        let Some(encoding) = encoding.filter(|_| self.first != frames::FAMILY) else {
-            return Ok(self);
-        };
-        let converted = Converted {
-            input: self.input,
-            decoder: Some(encoding.new_decoder()),
-            decoded: Cursor::default(),
-        };
-        Stream::plain(Box::new(converted), self.is_unpacked)
-    }
-
     /// Reads no more than it takes to tell the kind of file, because a pipe may pause after any byte.
     fn plain(mut source: Box<dyn Read + Send>, is_unpacked: bool) -> io::Result<Stream> {
         let mut first = Vec::new();
-        let magics = UNSUPPORTED
+        let magics = BINARY
             .iter()
             .map(|(magic, _)| *magic)
             .chain([GZIP, frames::FAMILY]);
@@ -123,47 +77,40 @@ impl Stream {
     }
 }
 
-struct Unpacked<R>(MultiGzDecoder<R>);
+/// Reads all members of an archive, and the zeros that may pad it. `None` at the end.
+struct Unpacked<R>(Option<GzDecoder<R>>);
 
-impl<R: Read> Read for Unpacked<R> {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.0.read(buffer).map_err(|error| match error.kind() {
-            ErrorKind::UnexpectedEof => io::Error::other("the gzip archive is cut off"),
-            ErrorKind::InvalidInput | ErrorKind::InvalidData => {
-                io::Error::other(format!("the gzip archive is damaged: {error}"))
+impl<R: BufRead> Unpacked<R> {
+    fn read_members(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        while let Some(member) = &mut self.0 {
+            let count = member.read(buffer)?;
+            if count > 0 || buffer.is_empty() {
+                return Ok(count);
             }
-            _ => error,
-        })
+            match member.get_mut().fill_buf()? {
+                [] => self.0 = None,
+                [0, ..] => member.get_mut().consume(1),
+                _ => {
+                    self.0 = self
+                        .0
+                        .take()
+                        .map(|member| GzDecoder::new(member.into_inner()))
+                }
+            }
+        }
+        Ok(0)
     }
 }
 
-/// A stream as UTF-8. A byte order mark overrides the given encoding.
-struct Converted<R> {
-    input: R,
-    /// `None` at the end.
-    decoder: Option<Decoder>,
-    decoded: Cursor<Vec<u8>>,
-}
-
-impl<R: BufRead> Read for Converted<R> {
+impl<R: BufRead> Read for Unpacked<R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        while self.decoded.fill_buf()?.is_empty()
-            && let Some(decoder) = &mut self.decoder
-        {
-            let piece = self.input.fill_buf()?;
-            let mut decoded = vec![0; 4096];
-            let (result, read, written) =
-                decoder.decode_to_utf8_without_replacement(piece, &mut decoded, piece.is_empty());
-            decoded.truncate(written);
-            match result {
-                // The next stage knows the line, and reports it.
-                DecoderResult::Malformed(..) => decoded.push(pasc_traces::text::INVALID),
-                DecoderResult::InputEmpty if piece.is_empty() => self.decoder = None,
-                _ => {}
-            }
-            self.input.consume(read);
-            self.decoded = Cursor::new(decoded);
-        }
-        self.decoded.read(buffer)
+        self.read_members(buffer)
+            .map_err(|error| match error.kind() {
+                ErrorKind::UnexpectedEof => io::Error::other("the gzip archive is cut off"),
+                ErrorKind::InvalidInput | ErrorKind::InvalidData => {
+                    io::Error::other(format!("the gzip archive is damaged: {error}"))
+                }
+                _ => error,
+            })
     }
 }

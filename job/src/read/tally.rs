@@ -1,8 +1,10 @@
 //! Counts, hashes and verifies the bytes of a file as they pass, after unpacking and before any change of encoding.
 
 use crate::shared::Shared;
+use encoding_rs::{Decoder, Encoding, UTF_8};
 use pasc_traces::FAILURE_LINE;
 use pasc_traces::checksums::Follower;
+use pasc_traces::text::decode_into;
 use sha2::{Digest, Sha256};
 use std::io::{self, Read};
 
@@ -14,16 +16,27 @@ pub(crate) struct Tally {
     pub(crate) checks: Follower,
     /// The last bytes, as many as [`FAILURE_LINE`] has.
     tail: Vec<u8>,
+    /// Set while a file in another encoding is also valid UTF-8.
+    utf8: Option<Decoder>,
+    is_beyond_ascii: bool,
 }
 
 pub(crate) type SharedTally = Shared<Tally>;
 
 impl Tally {
-    pub(crate) fn shared(takes_digest: bool) -> SharedTally {
+    pub(crate) fn shared(takes_digest: bool, encoding: Option<&'static Encoding>) -> SharedTally {
         Shared::new(Tally {
             hasher: takes_digest.then(Sha256::new),
+            utf8: encoding
+                .filter(|it| *it != UTF_8)
+                .map(|_| UTF_8.new_decoder()),
             ..Tally::default()
         })
+    }
+
+    /// Other encodings hardly ever give valid UTF-8 by chance.
+    pub(crate) fn is_unexpected_utf8(&self) -> bool {
+        self.utf8.is_some() && self.is_beyond_ascii
     }
 
     pub(crate) fn digest(&self) -> Option<[u8; 32]> {
@@ -58,6 +71,12 @@ impl Read for Tallied {
         }
         if let Some(hasher) = &mut tally.hasher {
             hasher.update(&buffer[..count]);
+        }
+        if let Some(decoder) = &mut tally.utf8 {
+            let mut text = Vec::new();
+            decode_into(decoder, &buffer[..count], false, &mut text);
+            tally.is_beyond_ascii |= !text.is_ascii();
+            tally.utf8.take_if(|_| str::from_utf8(&text).is_err());
         }
         tally.checks.push(&buffer[..count]);
         if count == 0 && !buffer.is_empty() {

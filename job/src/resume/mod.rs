@@ -69,7 +69,7 @@ fn continue_from(carried: Carried, survey: Survey, plan: &mut Plan) {
     for (source, files) in plan.reading.sources.iter_mut().zip(survey.files) {
         source.files = files;
     }
-    plan.reading.doubts = survey.doubts;
+    plan.reading.doubts.extend(survey.doubts);
     plan.reading.takes_digests = true;
     if !carried.places.starts_empty {
         plan.resumed_at = Some(carried.old.time);

@@ -12,7 +12,7 @@ use pasc_vm::timer::Order;
 
 impl Schedule<'_> {
     pub(super) fn end(&mut self) {
-        if self.is_late_doubtful == Some(true) && self.plan.policy.allows_everywhere(Cause::Late) {
+        if self.is_late_doubtful && self.plan.policy.allows_everywhere(Cause::Late) {
             self.doubt(Cause::Late, self.timeline.all_late());
         }
         if let Ok(count @ 1..) = u64::try_from(self.undelivered) {
@@ -53,7 +53,7 @@ impl Schedule<'_> {
     /// What is worth knowing, but no reason for doubt.
     pub(crate) fn notes(&self) -> Vec<Phrase> {
         let mut notes = Vec::new();
-        if self.timeline.late > 0 && self.is_late_doubtful != Some(true) {
+        if self.timeline.late > 0 && !self.is_late_doubtful {
             notes.push(phrase!("note: {}", self.timeline.all_late()));
         }
         let plan = self.plan;

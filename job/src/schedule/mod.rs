@@ -122,8 +122,10 @@ pub struct Schedule<'a> {
     undelivered: i64,
     /// The inputs that the run has put between the records, unless it numbers all inputs itself.
     added: u64,
-    /// Whether a late record can have changed the result; `None` until there is one.
-    is_late_doubtful: Option<bool>,
+    /// `None` until a record is late.
+    depends_on_time: Option<bool>,
+    /// Whether a late record can have changed the result.
+    is_late_doubtful: bool,
 }
 
 impl<'a> Schedule<'a> {
@@ -163,7 +165,8 @@ impl<'a> Schedule<'a> {
             seen: Recorded::default(),
             undelivered: 0,
             added: 0,
-            is_late_doubtful: None,
+            depends_on_time: None,
+            is_late_doubtful: false,
         }
     }
 

@@ -251,10 +251,16 @@ impl Schedule<'_> {
     #[cold]
     fn judge_lateness(&mut self) {
         let mut programs = self.members.iter().map(|member| member.whose.program);
-        let is_doubtful = self
-            .is_late_doubtful
+        let depends_on_time = *self
+            .depends_on_time
             .get_or_insert_with(|| programs.any(clock::depends_on_time));
-        if *is_doubtful && !self.plan.policy.allows_everywhere(Cause::Late) {
+        // Even a program that ignores the time may keep the latest value, or rely on the merging of its inputs.
+        let reading = &self.plan.reading;
+        let breaks_order = self.feed.source().options.is_foreign()
+            && (self.timeline.has_gone_back || reading.merges_inputs());
+        let is_doubtful = depends_on_time || breaks_order;
+        self.is_late_doubtful |= is_doubtful;
+        if is_doubtful && !self.plan.policy.allows_everywhere(Cause::Late) {
             self.doubt(Cause::Late, self.timeline.last_late(&self.feed));
         }
     }

@@ -21,6 +21,9 @@ pub(crate) struct Timeline {
     /// The inputs that ran later than their own time.
     pub(crate) late: u64,
     last_delay: u64,
+    /// The latest time of a record in this run, and whether the last record was older than that.
+    newest: u64,
+    pub(super) has_gone_back: bool,
     /// The longest of those delays, and its place.
     latest: (u64, String),
     /// The time and position of the last record that had a time.
@@ -68,6 +71,8 @@ impl Timeline {
                 self.falls += u64::from(time < before);
             }
         }
+        self.has_gone_back = time < self.newest;
+        self.newest = self.newest.max(time);
         let earliest = if takes_late { self.now } else { self.start };
         if time < earliest {
             self.late += 1;
@@ -100,7 +105,7 @@ impl Timeline {
     }
 
     fn advice(&self) -> Phrase {
-        if self.precedes_state {
+        if self.precedes_state && !self.has_gone_back {
             "\n   = the state has newer records; to count the files in order, go back to an earlier state".into()
         } else if self.falls > 3 * self.rises {
             phrase!(

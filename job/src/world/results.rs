@@ -3,6 +3,7 @@
 use super::{World, agreed};
 use crate::code_check;
 use crate::machine::ended;
+use crate::output::aligned;
 use crate::plan::{Delivery, Plan};
 use pasc_console::draft::{Draft, create_folder_of};
 use pasc_console::exit::{Code, Failed};
@@ -45,13 +46,25 @@ impl World<'_> {
     pub(super) fn write_full_buffers(&mut self) -> Result<(), Failed> {
         for index in 0..self.drafts.len() {
             if self.sides[0].results[index].printed.len() >= BUFFER_BYTES {
-                self.write_result(index)?;
+                self.write_result(index, false)?;
             }
         }
         Ok(())
     }
 
-    fn write_result(&mut self, index: usize) -> Result<(), Failed> {
+    /// Turns what the sides have printed for a result into the bytes of its file.
+    fn pack(&mut self, index: usize, is_last: bool) -> Result<(), Failed> {
+        agreed(&mut self.sides, "a result", |side| {
+            let result = &mut side.results[index];
+            let packed = result.packer.pack(&mut result.printed, is_last);
+            packed.map_err(|why| side.schedule.plan.results[index].unwritable(&why))
+        })
+    }
+
+    fn write_result(&mut self, index: usize, is_last: bool) -> Result<(), Failed> {
+        if is_last || self.drafts[index].is_some() {
+            self.pack(index, is_last)?;
+        }
         if let Some(draft) = &mut self.drafts[index] {
             let written = draft.write_all(&self.sides[0].results[index].printed);
             written.map_err(|error| draft.failed(&error))?;
@@ -95,7 +108,22 @@ impl World<'_> {
         for (index, result) in self.schedule().plan.results.iter().enumerate() {
             self.tell(format!("== {}", result.path.display()))?;
             agreed(&mut self.sides, "a result", |side| {
-                side.stdout.printed.append(&mut side.results[index].printed);
+                let (result, channel) =
+                    (&side.schedule.plan.results[index], &mut side.results[index]);
+                let text = std::mem::take(&mut channel.printed);
+                // A dry run fails where a real one would.
+                if result.printing.packing.encoding.is_some() {
+                    channel
+                        .packer
+                        .pack(&mut text.clone(), true)
+                        .map_err(|why| result.unwritable(&why))?;
+                }
+                side.stdout
+                    .printed
+                    .extend(match result.printing.is_aligned {
+                        true => aligned(&String::from_utf8_lossy(&text)).into_bytes(),
+                        false => text,
+                    });
                 Ok(())
             })?;
             self.pass_on()?;
@@ -115,7 +143,7 @@ impl World<'_> {
         }
         let mut devices = Vec::new();
         for (index, result) in self.schedule().plan.results.iter().enumerate() {
-            self.write_result(index)?;
+            self.write_result(index, true)?;
             match (&mut self.drafts[index], self.sides.last()) {
                 (Some(draft), Some(side)) => {
                     draft.seal(&side.results[index].sum)?;

@@ -7,7 +7,7 @@ use super::stats;
 use crate::doubts::{Tally, code_of};
 use crate::feed::Feed;
 use crate::machine::{Machines, ended};
-use crate::output::{INVALID_DATE, has_invalid_date_in};
+use crate::output::{INVALID_DATE, Packer, has_invalid_date_in};
 use crate::plan::{Delivery, Plan};
 use crate::printer::{Printer, Printing};
 use crate::read::intake::Opener;
@@ -27,6 +27,7 @@ use pasc_vm::process::Handled;
 pub(super) struct Channel<'a> {
     pub(super) printer: Printer<'a>,
     stamper: Option<Stamper>,
+    pub(super) packer: Packer,
     /// The last line before it was stamped.
     line: Vec<u8>,
     /// The bytes that the world has not taken yet.
@@ -41,6 +42,7 @@ impl<'a> Channel<'a> {
         let mut channel = Channel {
             printer: Printer::new(printing, processes, &mut header)?,
             stamper: printing.stamper(),
+            packer: Packer::new(printing.packing),
             line: Vec::new(),
             printed: Vec::new(),
             sum: Sum::default(),

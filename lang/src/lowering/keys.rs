@@ -231,6 +231,8 @@ fn is_simple_arithmetic(key: &Expr) -> bool {
         ExprKind::Arithmetic(_, left, right) => {
             is_simple_arithmetic(left) && is_simple_arithmetic(right)
         }
+        // A variable for `true` would also take the place of the condition of an endless loop.
+        ExprKind::Bool(_) => true,
         _ => is_simple(key),
     }
 }

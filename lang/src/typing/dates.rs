@@ -31,8 +31,7 @@ impl Checker<'_> {
 
     /// `Date { … }`, which fails at run time if there is no such day. A lint checks constants.
     pub(super) fn built_date(&mut self, fields: Vec<Expr>, span: Span) -> Option<Expr> {
-        let is_exempt =
-            self.is_in_library() || self.scope.unchecked.is_some_and(|it| it.contains(span));
+        let is_exempt = self.is_in_library() || self.scope.unchecked.contains(&span);
         if !is_exempt {
             self.note_outside_tests(Note::Date(fields.clone(), span));
         }

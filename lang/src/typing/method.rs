@@ -90,7 +90,7 @@ impl Checker<'_> {
         }
         let is_call = matches!(base.kind, ast::ExprKind::Method(..));
         if name.text == "unchecked" {
-            self.scope.unchecked = Some(base.span);
+            self.scope.unchecked.insert(base.span);
         }
         let base_hint = self.receiver_type(base, &name.text, arguments, hint);
         if let Some(picked) = self.picked_from_listing(base, name, arguments, span) {

@@ -122,8 +122,8 @@ pub(super) struct Scope {
     /// The outermost code with errors. The checker may have skipped parts of it.
     pub(super) rejected: Vec<Span>,
     pub(super) notes: Vec<Note>,
-    /// The latest value on which `unchecked` is called.
-    pub(super) unchecked: Option<Span>,
+    /// The values on which `unchecked` is called.
+    pub(super) unchecked: BTreeSet<Span>,
     /// The constants in patterns that would be in scope if they were variables.
     pub(super) matched_constants: Vec<ast::Name>,
     /// What it calls.
@@ -155,7 +155,7 @@ impl Scope {
             remains: None,
             rejected: Vec::new(),
             notes: Vec::new(),
-            unchecked: None,
+            unchecked: BTreeSet::new(),
             matched_constants: Vec::new(),
             calls: Vec::new(),
             result: None,

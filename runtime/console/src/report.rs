@@ -75,7 +75,7 @@ pub fn say(text: impl Display) {
 }
 
 /// Escapes what a terminal would act on, apart from tabs, the ends of lines and, if wanted, colours.
-pub(crate) fn printable(text: &str, keeps_colours: bool) -> String {
+pub fn printable(text: &str, keeps_colours: bool) -> String {
     let is_colour = |rest: &str| {
         let codes = rest
             .strip_prefix("\x1b[")

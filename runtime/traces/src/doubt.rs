@@ -41,9 +41,9 @@ causes! {
     NoHandler = "no-handler", "leaves such records out";
     /// The lines that were skipped as a title form a table.
     SkippedTable = "skipped-table", "leaves those lines out";
-    /// A file has no bytes.
+    /// A file has nothing but white space.
     EmptyFile = "empty-file", "takes it as a file without records";
-    /// A table ends inside a line, and without its footer.
+    /// A table ends without its footer, or a log inside a line.
     CutOff = "cut-off", "counts the records that are there";
     /// A file with checksums was changed or cut off.
     WrongChecksum = "wrong-checksum", "counts the file as it is";
@@ -51,6 +51,12 @@ causes! {
     Undelivered = "undelivered", "leaves such messages out";
     /// A row looks like the total of the rows above it.
     TotalsRow = "totals-row", "counts such a row as a record";
+    /// A row lacks the date or id of the others.
+    UndatedRow = "undated-row", "counts such a row as a record";
+    /// A file is valid UTF-8, but a setting names another encoding.
+    WrongEncoding = "wrong-encoding", "reads the file in that encoding";
+    /// A file would match a pattern but for the case of its letters.
+    OtherCase = "other-case", "leaves the file out";
     /// A cell goes on after its closing quote.
     BrokenQuotes = "broken-quotes", "keeps the quotes in such a cell";
     /// The lines of a quoted cell look like rows.
@@ -75,7 +81,7 @@ causes! {
     MissingFile = "missing-file", "goes on without its records";
     /// The state has all files already.
     NothingNew = "nothing-new", "lets such a run succeed without writing anything";
-    /// A record is older than the one before it, and the program depends on the time.
+    /// A record is older than the one before it.
     Late = "late", "runs such records at the latest time so far";
     /// A zone has moved a plain date to the day before, because it is read as a time.
     MovedDate = "moved-date", "keeps the day before";
@@ -87,7 +93,7 @@ causes! {
     WrongOrder = "wrong-order", "runs the records in this order";
     /// A file lacks a field that the program declares.
     MissingField = "missing-field", "gives such a field its default, or `none`";
-    /// No JSON record has a key that the program declares.
+    /// No record of a JSON file has a key that the program declares.
     AbsentKey = "absent-key", "gives such a field its default, or `none`";
     /// An `attempt` caught a limit of the machine.
     CaughtLimit = "caught-limit", "goes on without that work";

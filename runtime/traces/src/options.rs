@@ -49,6 +49,8 @@ pub struct TableOptions {
     pub has_short_rows: bool,
     /// The start of the line at which the table ends.
     pub footer: Option<String>,
+    /// The starts of other lines that are no records.
+    pub skipped_rows: Vec<String>,
 }
 
 impl Options {

@@ -1,124 +1,57 @@
-//! Text as editors and shells save it: UTF-8 or UTF-16, with or without a byte order mark, with any line ending.
+//! Text as editors and shells save it: UTF-8, or UTF-16 with a byte order mark, with any line ending.
 //!
 //! Decoding gives UTF-8 with `\n` and without the mark. A [`Style`] remembers the original form, so that a file can be
-//! written back as it was saved. Legacy encodings such as Windows-1252 are refused, because they can only be guessed.
+//! written back as it was saved. No encoding is guessed.
+
+use encoding_rs::{Decoder, DecoderResult, Encoding, UTF_8, UTF_16BE, UTF_16LE};
 
 /// What may stand before a text in UTF-8 and says nothing.
 pub const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// Stands for invalid UTF-16 in decoded bytes. No UTF-8 text contains it.
-pub const INVALID: u8 = 0xff;
+/// Stands for bytes that are invalid in their encoding, so that whoever meets it can name the line. No UTF-8 text contains it.
+const INVALID: u8 = 0xff;
 
-/// How characters are stored.
-#[derive(Clone, Copy, PartialEq, Eq, Debug)]
-pub enum Encoding {
-    Utf8,
-    Utf16Le,
-    Utf16Be,
-}
-
-impl Encoding {
-    /// How many bytes [`Encoding::of`] looks at.
-    pub(crate) const SAMPLE_BYTES: usize = 4;
-
-    /// The encoding of a text that starts with these bytes; `None` for UTF-32. Without a byte order mark, the zero
-    /// bytes of two ASCII characters reveal UTF-16.
-    pub(crate) fn of(first: &[u8]) -> Option<Encoding> {
-        match first {
-            [0xff, 0xfe, 0, 0, ..] | [0, 0, 0xfe, 0xff, ..] => None,
-            [0xff, 0xfe, ..] | [1..0x80, 0, 1..0x80, 0, ..] => Some(Encoding::Utf16Le),
-            [0xfe, 0xff, ..] | [0, 1..0x80, 0, 1..0x80, ..] => Some(Encoding::Utf16Be),
-            _ => Some(Encoding::Utf8),
-        }
-    }
-
-    /// The name in messages.
-    pub fn name(self) -> &'static str {
-        match self {
-            Encoding::Utf8 => "UTF-8",
-            Encoding::Utf16Le | Encoding::Utf16Be => "UTF-16",
+/// Appends a piece of a stream as UTF-8.
+pub fn decode_into(decoder: &mut Decoder, mut piece: &[u8], is_last: bool, out: &mut Vec<u8>) {
+    /// Enough for one character, and for those that the decoder holds back.
+    const SPARE_BYTES: usize = 16;
+    const MAX_STEP_BYTES: usize = 1 << 13;
+    loop {
+        let start = out.len();
+        out.resize(start + piece.len().min(MAX_STEP_BYTES) + SPARE_BYTES, 0);
+        let (result, read, written) =
+            decoder.decode_to_utf8_without_replacement(piece, &mut out[start..], is_last);
+        out.truncate(start + written);
+        piece = &piece[read..];
+        match result {
+            DecoderResult::InputEmpty => return,
+            DecoderResult::OutputFull => {}
+            DecoderResult::Malformed(..) => out.push(INVALID),
         }
     }
 }
 
-/// Converts a stream to UTF-8, piece by piece. The result is valid UTF-8 only if the stream is valid in its encoding.
-pub struct Decoder {
-    pub encoding: Encoding,
-    /// The first byte of a UTF-16 code unit.
-    half: Option<u8>,
-    /// The first code unit of a surrogate pair.
-    surrogate: Option<u16>,
+/// The bytes of a text in an encoding. `None` if they would not read back as that text.
+pub fn encode(text: &str, encoding: &'static Encoding) -> Option<Vec<u8>> {
+    let bytes = if encoding == UTF_16LE {
+        text.encode_utf16().flat_map(u16::to_le_bytes).collect()
+    } else if encoding == UTF_16BE {
+        text.encode_utf16().flat_map(u16::to_be_bytes).collect()
+    } else {
+        encoding.encode(text).0.into_owned()
+    };
+    (encoding.decode_without_bom_handling(&bytes).0 == text).then_some(bytes)
 }
 
-impl Decoder {
-    pub fn new(encoding: Encoding) -> Decoder {
-        Decoder {
-            encoding,
-            half: None,
-            surrogate: None,
-        }
-    }
-
-    /// Appends the bytes up to and including the first `\n`. Returns how many it used.
-    pub(crate) fn line(&mut self, bytes: &[u8], out: &mut Vec<u8>) -> usize {
-        let unit = match self.encoding {
-            Encoding::Utf16Le => u16::from_le_bytes,
-            Encoding::Utf16Be => u16::from_be_bytes,
-            Encoding::Utf8 => {
-                let used = memchr::memchr(b'\n', bytes).map_or(bytes.len(), |at| at + 1);
-                out.extend_from_slice(&bytes[..used]);
-                return used;
-            }
-        };
-        for (at, &byte) in bytes.iter().enumerate() {
-            let Some(first) = self.half.take() else {
-                self.half = Some(byte);
-                continue;
-            };
-            let unit = unit([first, byte]);
-            self.push(unit, out);
-            if unit == u16::from(b'\n') {
-                return at + 1;
-            }
-        }
-        bytes.len()
-    }
-
-    /// Appends all the bytes.
-    pub fn all(&mut self, mut bytes: &[u8], out: &mut Vec<u8>) {
-        if self.encoding == Encoding::Utf8 {
-            return out.extend_from_slice(bytes);
-        }
-        while !bytes.is_empty() {
-            bytes = &bytes[self.line(bytes, out)..];
-        }
-    }
-
-    /// Ends the stream, which must not stop in the middle of a character.
-    pub fn finish(&mut self, out: &mut Vec<u8>) {
-        if self.half.take().is_some() | self.surrogate.take().is_some() {
-            out.push(INVALID);
-        }
-    }
-
-    fn push(&mut self, unit: u16, out: &mut Vec<u8>) {
-        if self.surrogate.is_none() && (0xd800..0xdc00).contains(&unit) {
-            self.surrogate = Some(unit);
-            return;
-        }
-        for decoded in char::decode_utf16(self.surrogate.take().into_iter().chain([unit])) {
-            match decoded {
-                Ok(char) => out.extend_from_slice(char.encode_utf8(&mut [0; 4]).as_bytes()),
-                Err(_) => out.push(INVALID),
-            }
-        }
-    }
+/// Whether a decoded text starts as UTF-32 does, or UTF-16 without its mark.
+pub(crate) fn starts_with_zero(text: &[u8]) -> bool {
+    text.iter().take(2).any(|byte| *byte == 0)
 }
 
 /// How a text was saved.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Style {
-    encoding: Encoding,
+    encoding: &'static Encoding,
     has_mark: bool,
     /// The ending of the first line.
     newline: &'static str,
@@ -129,11 +62,7 @@ impl Style {
     pub fn encode(self, text: &str) -> Vec<u8> {
         let mark = if self.has_mark { "\u{feff}" } else { "" };
         let text = mark.to_owned() + &text.replace('\n', self.newline);
-        match self.encoding {
-            Encoding::Utf8 => text.into_bytes(),
-            Encoding::Utf16Le => text.encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            Encoding::Utf16Be => text.encode_utf16().flat_map(u16::to_be_bytes).collect(),
-        }
+        encode(&text, self.encoding).unwrap_or_else(|| text.into_bytes())
     }
 }
 
@@ -147,31 +76,22 @@ pub struct NotText {
     pub problem: String,
 }
 
-impl NotText {
-    pub(crate) fn utf32() -> NotText {
-        let problem = "UTF-32 is not supported; save the file as UTF-8".to_owned();
-        NotText { line: 1, problem }
-    }
-}
-
 /// The text of a file, and how it was saved.
 pub fn decode(bytes: &[u8]) -> Result<(String, Style), NotText> {
-    let encoding = Encoding::of(bytes).ok_or_else(NotText::utf32)?;
-    let (mut decoder, mut decoded) = (Decoder::new(encoding), Vec::new());
-    decoder.all(bytes, &mut decoded);
-    decoder.finish(&mut decoded);
-    let text = str::from_utf8(&decoded).map_err(|error| {
-        let (valid, rest) = decoded.split_at(error.valid_up_to());
-        let found = match encoding {
-            Encoding::Utf8 => format!("byte 0x{:02x}", rest[0]),
-            _ => "a character".to_owned(),
-        };
-        let name = encoding.name();
-        NotText {
-            line: memchr::memchr_iter(b'\n', valid).count() + 1,
-            problem: format!("{found} is not {name} text; save the file as UTF-8"),
-        }
-    })?;
+    let (mut decoder, mut decoded) = (UTF_8.new_decoder(), Vec::new());
+    decode_into(&mut decoder, bytes, true, &mut decoded);
+    let encoding = decoder.encoding();
+    let refused = |valid: usize| NotText {
+        line: memchr::memchr_iter(b'\n', &decoded[..valid]).count() + 1,
+        problem: format!(
+            "this is not {} text; save the file as UTF-8",
+            encoding.name()
+        ),
+    };
+    let text = str::from_utf8(&decoded).map_err(|error| refused(error.valid_up_to()))?;
+    if starts_with_zero(&decoded) {
+        return Err(refused(0));
+    }
     let newline = match text.split_once('\n') {
         Some((first, _)) if first.ends_with('\r') => "\r\n",
         None if text.contains('\r') => "\r",
@@ -179,7 +99,7 @@ pub fn decode(bytes: &[u8]) -> Result<(String, Style), NotText> {
     };
     let style = Style {
         encoding,
-        has_mark: text.starts_with('\u{feff}'),
+        has_mark: Encoding::for_bom(bytes).is_some(),
         newline,
     };
     // In a text that has `\n`, a lone `\r` may be part of a literal.
@@ -195,34 +115,32 @@ mod tests {
     #[test]
     fn every_style_is_recognised_and_written_back() {
         let text = "// größer 😀\n\nmessage A\n";
-        for encoding in [Encoding::Utf8, Encoding::Utf16Le, Encoding::Utf16Be] {
-            for has_mark in [false, true] {
-                for newline in ["\n", "\r\n", "\r"] {
-                    let style = Style {
-                        encoding,
-                        has_mark,
-                        newline,
-                    };
-                    assert_eq!(decode(&style.encode(text)), Ok((text.to_owned(), style)));
-                }
+        for (encoding, has_mark) in [
+            (UTF_8, false),
+            (UTF_8, true),
+            (UTF_16LE, true),
+            (UTF_16BE, true),
+        ] {
+            for newline in ["\n", "\r\n", "\r"] {
+                let style = Style {
+                    encoding,
+                    has_mark,
+                    newline,
+                };
+                assert_eq!(decode(&style.encode(text)), Ok((text.to_owned(), style)));
             }
         }
     }
 
     #[test]
     fn invalid_text_is_refused_with_its_line() {
-        let cases: [(&[u8], &str); 5] = [
-            (b"a\r\ngr\xf6\xdfer", "line 2: byte 0xf6 is not UTF-8"),
-            (
-                b"\xff\xfe\n\0\x3d\xd8a\0",
-                "line 2: a character is not UTF-16",
-            ),
-            (
-                b"\xff\xfe\n\0\n\0\x3d\xd8",
-                "line 3: a character is not UTF-16",
-            ),
-            (b"\xfe\xff\0a\0", "line 1: a character is not UTF-16"),
-            (b"\xff\xfe\0\0a\0\0\0", "line 1: UTF-32 is not supported"),
+        let cases: [(&[u8], &str); 6] = [
+            (b"a\r\ngr\xf6\xdfer", "line 2: this is not UTF-8"),
+            (b"\xff\xfe\n\0\x3d\xd8a\0", "line 2: this is not UTF-16"),
+            (b"\xff\xfe\n\0\n\0\x3d\xd8", "line 3: this is not UTF-16"),
+            (b"\xfe\xff\0a\0", "line 1: this is not UTF-16"),
+            (b"\xff\xfe\0\0a\0\0\0", "line 1: this is not UTF-16"),
+            (b"a\0b\0", "line 1: this is not UTF-8"),
         ];
         for (bytes, expected) in cases {
             let refused = decode(bytes).expect_err("invalid text").to_string();

@@ -1,8 +1,8 @@
 //! Durations and times as people write them.
 
 use crate::numbers::{calendar, confirm};
-use chrono::{NaiveDate, NaiveTime};
-use std::time::{Duration, UNIX_EPOCH};
+use jiff::civil::{DateTime, Time, datetime};
+use std::time::Duration;
 
 /// Whether a time of day may leave out its zone, and is then UTC.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -10,10 +10,6 @@ pub enum Zone {
     Optional,
     Required,
 }
-
-/// The calendar repeats after 400 years, so it also does after this many.
-const CYCLE_YEARS: u32 = 2000;
-const CYCLE_MICROS: i64 = 5 * 146_097 * 86_400 * 1_000_000;
 
 /// Reads a duration such as `3d` or `1h30m`, a date or an RFC 3339 time, as microseconds.
 pub(crate) fn micros(text: &str, zone: Zone) -> Result<i64, String> {
@@ -37,9 +33,8 @@ pub fn span(text: &str) -> Option<i64> {
         return duration(text);
     };
     let hours: u16 = hours.parse().ok()?;
-    let rest = NaiveTime::parse_from_str(&format!("0:{rest}"), "%H:%M:%S%.f").ok()?;
-    let rest = NaiveDate::default().and_time(rest).and_utc();
-    Some(i64::from(hours) * 3_600_000_000 + rest.timestamp_micros())
+    let rest = Time::strptime("%H:%M:%S%.f", format!("0:{rest}")).ok()?;
+    Some(i64::from(hours) * 3_600_000_000 + rest.duration_since(Time::MIN).as_micros() as i64)
 }
 
 pub(crate) fn duration(text: &str) -> Option<i64> {
@@ -101,16 +96,15 @@ fn time(text: &str, zone: Zone) -> Option<i64> {
     Some(utc(date, local)? - offset)
 }
 
-/// `clock` has no zone. humantime knows no year before 1970, so such a date is moved by whole cycles of the calendar.
+/// `clock` has no zone. Digits beyond microseconds are dropped.
 fn utc(date: &str, clock: &str) -> Option<i64> {
-    let (year, rest) = date.split_at(4);
-    let year: u32 = year.parse().ok().filter(|_| !year.starts_with('+'))?;
-    let (year, shift) = match year {
-        ..1970 => (year + CYCLE_YEARS, CYCLE_MICROS),
-        _ => (year, 0),
-    };
-    let time = humantime::parse_rfc3339_weak(&format!("{year}{rest}{clock}")).ok()?;
-    let micros = i64::try_from(time.duration_since(UNIX_EPOCH).ok()?.as_micros()).ok()? - shift;
+    let text = format!("{date} {}", clock.strip_prefix(['T', ' '])?);
+    let time = DateTime::strptime("%F %T%.f", text).ok()?;
+    let nanos = time
+        .duration_since(datetime(1970, 1, 1, 0, 0, 0, 0))
+        .as_nanos();
+    let micros = nanos.div_euclid(1000) as i64;
+    // The library also takes fields without their leading zeros, which the arithmetic refuses.
     confirm(calendar::micros(date, clock)? == micros);
     Some(micros)
 }

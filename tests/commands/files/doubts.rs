@@ -29,7 +29,7 @@ on Row(m) when m.amount > 0 { reply m }
         .program
 });
 
-const TABLE: &str = "day,payee,amount,note\n2030-01-02,Shop,5.25,a\n2030-01-03,Rent,600,b\n2030-01-04,Cafe,3.10,c\n";
+pub(super) const TABLE: &str = "day,payee,amount,note\n2030-01-02,Shop,5.25,a\n2030-01-03,Rent,600,b\n2030-01-04,Cafe,3.10,c\n";
 
 /// Gives a few bytes at a time, as a pipe may.
 struct Pieces(Cursor<Vec<u8>>);
@@ -43,7 +43,7 @@ impl Read for Pieces {
 }
 
 /// Files of rows, which are all named `stdin`.
-fn files(contents: &[impl AsRef<[u8]>]) -> Files {
+pub(super) fn files(contents: &[impl AsRef<[u8]>]) -> Files {
     let contents = Vec::from_iter(contents.iter().map(|content| content.as_ref().to_vec()));
     let options = Options {
         message: Some("Row".to_owned()),
@@ -67,7 +67,7 @@ fn whose() -> Vec<Whose<'static>> {
 }
 
 /// Reads to the end, and skips malformed records. `None` if a file is broken.
-fn read(files: Files) -> Option<(Parser<'static>, Vec<Doubt>)> {
+pub(super) fn read(files: Files) -> Option<(Parser<'static>, Vec<Doubt>)> {
     let mut parser = Parser::open(files, whose()).ok()?;
     let mut doubts = Vec::new();
     loop {
@@ -82,7 +82,7 @@ fn read(files: Files) -> Option<(Parser<'static>, Vec<Doubt>)> {
 }
 
 #[track_caller]
-fn assert_doubt(files: Files, cause: Cause, part: &str) {
+pub(super) fn assert_doubt(files: Files, cause: Cause, part: &str) {
     let (_, doubts) = read(files).unwrap();
     assert!(
         matches!(&doubts[..], [doubt] if doubt.cause == cause),
@@ -92,13 +92,13 @@ fn assert_doubt(files: Files, cause: Cause, part: &str) {
 }
 
 #[track_caller]
-fn assert_clean(files: Files, records: u64) {
+pub(super) fn assert_clean(files: Files, records: u64) {
     let mut parser = Parser::open(files, whose()).unwrap();
     while parser.step().unwrap() != Step::End {}
     assert_eq!((parser.take_doubt(), parser.records()), (None, records));
 }
 
-fn with_footer(text: &str, footer: &str) -> Files {
+pub(super) fn with_footer(text: &str, footer: &str) -> Files {
     let mut files = files(&[text]);
     files.options.table.footer = Some(footer.to_owned());
     files
@@ -170,77 +170,79 @@ fn a_table_that_goes_on_below_the_footer_is_a_doubt() {
 }
 
 #[test]
-fn a_file_without_bytes_is_a_doubt_but_one_without_records_is_not() {
-    for empty in [Vec::new(), gzip("")] {
+fn a_file_must_have_its_footer_once() {
+    let shops = "payee,amount\na,5\nTotal Garden Care,7\n";
+    assert_doubt(
+        with_footer(TABLE, "Total"),
+        Cause::CutOff,
+        "lacks its `--footer`",
+    );
+    assert_doubt(
+        with_footer(shops, "Total"),
+        Cause::CutOff,
+        "if line 3 is the footer",
+    );
+    assert_clean(with_footer(&format!("{shops}b,1\nTotal:,13\n"), "Total"), 3);
+    assert_clean(
+        with_footer(&format!("{TABLE}Total of 3 rows\n"), "Total"),
+        3,
+    );
+    let twice = format!("{TABLE}Total,,608.35,\nTotal,,0,\n");
+    assert_doubt(
+        with_footer(&twice, "Total"),
+        Cause::SkippedTable,
+        "stdin:6:",
+    );
+}
+
+#[test]
+fn rows_above_a_header_are_a_doubt_if_they_fit_it() {
+    assert_doubt(
+        files(&["ann,5\npayee,amount\nzoe,7\n"]),
+        Cause::SkippedTable,
+        "move the header",
+    );
+    assert_clean(
+        files(&["Account:,5\nBank,Main Street\n\npayee,amount\nzoe,7\n"]),
+        1,
+    );
+}
+
+#[test]
+fn utf8_under_another_encoding_is_a_doubt() {
+    let western = |row: &[u8]| {
+        let mut files = files(&[[row, b"payee,amount\n", "Café,1\n".as_bytes()].concat()]);
+        files.options.encoding = encoding_rs::Encoding::for_label(b"windows-1252");
+        files
+    };
+    assert_doubt(western(b""), Cause::WrongEncoding, "seems to be UTF-8");
+    assert_clean(western("\u{feff}".as_bytes()), 1);
+    assert_clean(western(b"Relev\xe9\n"), 1);
+}
+
+#[test]
+fn each_file_must_have_each_key_that_is_not_rare() {
+    let sales = |is_rare: bool| {
+        let mut files = files(&[r#"{"fee": 1}"#, r#"{"charge": 1}"#]);
+        files.options.message = Some("Sale".to_owned());
+        let rare = (Some("fee".to_owned()), pasc_traces::spelling::Setting::Rare);
+        files
+            .options
+            .fields
+            .settings
+            .extend(is_rare.then_some(rare));
+        files
+    };
+    assert_doubt(sales(false), Cause::AbsentKey, "`--rare Sale.fee`");
+    assert_clean(sales(true), 2);
+}
+
+#[test]
+fn a_blank_file_is_a_doubt_but_one_without_records_is_not() {
+    for empty in [Vec::new(), gzip(""), "\n".into(), "\u{feff} \r\n".into()] {
         assert_doubt(files(&[empty]), Cause::EmptyFile, "stdin");
     }
     assert_clean(files(&["payee,amount\n", "payee,amount\n", "[]", "[]"]), 0);
-}
-
-#[test]
-fn a_line_of_totals_needs_two_signs() {
-    for (end, footer) in [
-        ("Total,,1,\n", "Total"),
-        (",Account total,608.35,\nBalance,,700,\n", "'Account total'"),
-        ("2030-01-31,TOTAL,608.35,d\n", "2030-01-31,TOTAL,608.35,d"),
-        (",,608.35,\n", ",,"),
-    ] {
-        let text = format!("{TABLE}{end}");
-        assert_doubt(
-            files(&[&text]),
-            Cause::TotalsRow,
-            &format!("`--footer {footer}`"),
-        );
-        assert_clean(with_footer(&text, footer.trim_matches('\'')), 3);
-    }
-    for end in [
-        "2030-01-05,Total,45,d\n",
-        "2030-01-05,Total,45,\n",
-        "2030-01-05,Savings,608.35,d\n",
-        "2030-01-05,Savings,608.35,\n2030-01-06,Shop,1,\n",
-        "2030-01-05,Refund,-608.35,d\n2030-01-06,,0,\n",
-        &format!(
-            "2030-01-05,Total,608.36,d\n{}",
-            "2030-01-06,Shop,1,e\n".repeat(5)
-        ),
-    ] {
-        assert_clean(
-            files(&[format!("{TABLE}{end}")]),
-            3 + end.lines().count() as u64,
-        );
-    }
-    assert_clean(files(&["payee,amount\nShop,5\nTotal,45\n"]), 2);
-}
-
-#[test]
-fn totals_are_found_anywhere_and_in_other_forms() {
-    let many = "e,1\n".repeat(9);
-    for (rows, line) in [
-        (format!("a,4\nb,7\nSubtotal,11\n{many}"), 4),
-        (format!("a,4\nTotal a,4\n{many}Total e,9\nTotal,13\n"), 14),
-        (format!("Total,9\n{many}"), 2),
-        ("a,0.17\nb,0.17\nc,0.67\nTotal,1.00\n".to_owned(), 5),
-        ("a,4\nb,7\nИТОГО,11\n".to_owned(), 4),
-    ] {
-        let table = files(&[format!("payee,amount\n{rows}")]);
-        assert_doubt(table, Cause::TotalsRow, &format!("stdin:{line}:"));
-    }
-    assert_clean(files(&[format!("payee,amount\nTotal,8\n{many}")]), 10);
-    let shop = "payee,day,note,amount\na,2030-01-02,x,5\nTotal Fuel,2030-01-03,,60\n";
-    assert_clean(files(&[shop]), 2);
-}
-
-#[test]
-fn sums_in_two_columns_need_no_label() {
-    let orders = |rows: &str| {
-        let mut files = files(&[format!("payee,count,price\n{rows}")]);
-        files.options.message = Some("Item".to_owned());
-        files
-    };
-    let summed = orders("a,1,5\nb,2,3\nc,4,9\nEverything,7,17\n");
-    assert_doubt(summed, Cause::TotalsRow, "stdin:5:");
-    assert_clean(orders("a,1,1\nb,2,2\nc,3,3\nd,6,6\n"), 4);
-    assert_clean(orders("a,1,5\nb,2,3\nc,4,9\nd,7,2\n"), 4);
 }
 
 #[test]
@@ -326,7 +328,10 @@ fn two_spellings_that_differ_in_a_sign_are_a_doubt() {
 
     assert_clean(bonds(&["grade,pm10\nnot rated,1\nNOT_RATED,1\n"]), 2);
     assert_clean(bonds(&["grade,pm1_0,pm10\nA,1,2\n"]), 1);
-    assert_clean(bonds(&[r#"{"grade":"A","pm10":1}"#, r#"{"PM 1.0":2}"#]), 2);
+    assert_clean(
+        bonds(&[r#"{"grade":"A","pm10":1}"#, r#"{"grade":"A","PM 1.0":2}"#]),
+        2,
+    );
 }
 
 #[test]
@@ -420,7 +425,7 @@ fn a_missing_column_or_a_misspelt_key_is_a_doubt() {
 }
 
 fn stamped(texts: &[&str], is_csv: bool, exit_code: u8) -> String {
-    let mut stamper = Stamper::new(is_csv);
+    let mut stamper = Stamper::new(is_csv.then_some(b','));
     let mut out = Vec::new();
     for text in texts {
         stamper.push(text.as_bytes(), &mut out);

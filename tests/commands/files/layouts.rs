@@ -35,17 +35,14 @@ fn a_table_is_read_as_spreadsheets_save_it() {
         "",
         BODIES,
     );
-    let ran = desk.reads(
-        Vec::from_iter(german.chars().map(|char| char as u8)),
-        "",
-        BODIES,
-    );
-    for said in [
-        "semicolons",
-        "Windows-1252",
-        "skipped 3 lines above",
-        "skipped 1 empty row",
-    ] {
+    let western = Vec::from_iter(german.chars().map(|char| char as u8));
+    desk.refuses(&western, &["input:5", "--encoding windows-1252"]);
+    let ran = desk.reads(western, "--encoding windows-1252", BODIES);
+    let unmarked = &as_powershell_saves(CSV)[2..];
+    desk.refuses(unmarked, &["--encoding utf-16le"]);
+    desk.reads(unmarked, "--encoding utf-16le", BODIES);
+    desk.reads([gzip(CSV), vec![0; 400]].concat(), "", BODIES);
+    for said in ["semicolons", "skipped 3 lines above", "skipped 1 empty row"] {
         assert_has(&ran.err, said);
     }
     desk.reads(
@@ -154,13 +151,13 @@ fn no_row_is_left_out_or_misread_without_a_word() {
             "--no-header",
         ),
         (
-            "name,amount\nTotal Fuel,1\nb,2\nTotal,3\n",
+            "name,amount\nTotal,1\nb,2\nTotal,3\n",
             "--footer Total",
             1,
             "the table goes on here",
         ),
         (
-            "name,amount\na,1\nTotal Fuel,1\nb,x\nTotal,3\n",
+            "name,amount\na,1\nTotal,1\nb,x\nc,y\n",
             "--footer Total",
             1,
             "2 further lines that could be data",
@@ -278,4 +275,31 @@ fn the_example_prints_the_totals_that_it_shows() {
         ["run"].into_iter().chain(arguments.split(' ')),
     ));
     assert_has(&readme, &format!("```csv\n{}```", ran.out));
+}
+
+#[test]
+fn another_format_or_delimiter_is_named() {
+    let desk = Desk::echo("other_formats", FIELDS);
+    for (start, name) in [
+        ("\u{feff}<?xml version=\"1.0\"?>\n<a>1,2</a>\n", "XML"),
+        ("\n<Document xmlns=\"a,b\">\n", "XML"),
+        ("<!DOCTYPE html>\n", "HTML"),
+        ("OFXHEADER:100\n", "OFX"),
+        ("!Type:Bank\nT1,2\n", "QIF"),
+        (":20:1\n", "MT940"),
+        ("SQLite format 3\0", "SQLite"),
+    ] {
+        desk.refuses(start, &[name]);
+    }
+    desk.refuses(as_powershell_saves("<?xml?>\n"), &["XML"]);
+    desk.reads(
+        CSV.replace("Id,Payee Name,Amount", "<ID>,<PAYEE_NAME>,<AMOUNT>"),
+        "",
+        BODIES,
+    );
+    let changed = desk.read(format!("Statement\n{CSV}"), "--delimiter semicolon");
+    assert_has(
+        &changed.err,
+        "it has `,` between its columns, but `--delimiter`",
+    );
 }

@@ -5,6 +5,7 @@ mod doubts;
 mod generated;
 mod layouts;
 mod limits;
+mod odd_rows;
 mod outputs;
 mod pipes;
 mod provenance;

@@ -118,10 +118,10 @@ fn the_job_file_has_the_layout_the_order_and_the_footer() {
 12.03.2030.;Total Garage;- $40.00\n09.03.2030.;Baker;- $2.50\n01.03.2030.;Office;+ $1,000.00
 Total;;$957.50\n\nPrinted on 1 April 2030\n";
     let (said, project) = explained("sample_statement", "march.csv", statement);
-    assert_has(&said, "the lines from `Total;` on");
+    assert_has(&said, "the lines from `Total` on");
     for setting in [
         "delimiter = \"semicolon\"",
-        "footer = \"Total;\"",
+        "footer = \"Total\"",
         "time-field = \"booked\"",
         "order = \"newest-first\"",
         "skip-lines = 2",
@@ -142,8 +142,8 @@ fn a_footer_never_takes_records_with_it() {
         "payee,amount\nTotal,15\na,5\nb,6\nc,4\n",
     ] {
         let (said, project) = explained("sample_subtotal", "sums.csv", table);
-        assert_has(&said, "`totals-row`");
-        assert_eq!(project.pasc("run").code, 1);
+        assert_has(&said, "`skip-row`");
+        assert_has(project.must("run").summary(), "handled 3,");
     }
 
     let desk = Desk::new("sample_cut_off", "");
@@ -177,7 +177,8 @@ fn a_value_that_could_lose_its_sign_or_size_stays_text() {
     assert_has(&said, "`7.50 DR` in line 2 may have a mark of debit");
     assert_has(&said, "`$3` in line 3 is not in `€`");
     assert_has(&said, "`$2.500` in line 2 can be read in two ways");
-    assert!(!said.contains("--symbol"), "{said}");
+    assert_has(&said, "`--symbol '€' --symbol '$'`, if another column");
+    assert_eq!(said.matches("--symbol").count(), 2, "{said}");
 }
 
 #[test]
@@ -345,4 +346,43 @@ fn keys_that_are_data_stay_out_of_the_program() {
         &["owed: map<text,", "mail: map<text,"],
     );
     assert!(!project.text("totals.pasc").contains("ann"));
+}
+
+#[test]
+fn balances_and_headings_are_left_out_and_widen_no_type() {
+    let statement = "Date,Payee,Reference,Amount\nOpening balance,,,5000.00\nBooked payments
+2030-01-14,Grocer,r1,-12.50\n2030-01-15,Employer,r2,900.00\nLoppusumma 31.1.2030,,,5887.50\n";
+    let (_, project) = explained("sample_balances", "a.csv", statement);
+    assert_has(&project.text("rows.pasc"), "date: Date");
+    assert_has(&project.text("pasc.toml"), "footer = \"Loppusumma\"");
+    assert_has(project.must("run").summary(), "handled 2,");
+
+    let pending =
+        "Date,Payee,Amount\n,Kiosk,$3.00\n2030-01-14,Grocer,$12.50\n2030-01-15,Baker,$9.00\n";
+    let (said, project) = explained("sample_pending", "a.csv", pending);
+    assert_has(&said, "`undated-row`");
+    assert_eq!(project.pasc("run").code, 1);
+}
+
+#[test]
+fn a_sample_gets_its_encoding_percentages_codes_and_rare_keys() {
+    let desk = Desk::new("sample_encoding", "");
+    let table =
+        "name,vat,diagnosis\nLech Wałęsa płaci za książki,19%,003.0\nZażółć gęślą jaźń,7%,250.00\n";
+    desk.write("a.csv", encoding_rs::WINDOWS_1250.encode(table).0);
+    assert_has(
+        &desk.must("new rows --sample a.csv --copy-records").err,
+        "`Wałęsa`",
+    );
+    let rows = Desk(desk.0.join("rows"));
+    assert_has(&rows.text("pasc.toml"), "encoding = \"windows-1250\"");
+    assert_eq!(
+        rows.must("run --output csv").out,
+        table.replace("19%", "0.19").replace("7%", "0.07")
+    );
+    rows.must("test");
+
+    let events = "{\"n\": 1}\n".repeat(6) + "{\"n\": 2, \"note\": \"a\"}\n";
+    let project = project("sample_rare", &events, "", &["note: option<text>"]);
+    assert_has(&project.text("pasc.toml"), "rare = \"note\"");
 }

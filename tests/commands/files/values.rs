@@ -235,3 +235,38 @@ fn points_beside_a_decimal_comma_are_a_doubt() {
         );
     }
 }
+
+#[test]
+fn a_field_can_have_several_symbols_or_be_a_percentage() {
+    let desk = Desk::echo("percentages", "a: Decimal");
+    let bodies = |values: &[&str]| {
+        Vec::from_iter(values.iter().map(|it| format!("{{\"a\": {it}}}"))).join("\n")
+    };
+    let amounts = "a\n$5\n-€2.50\n7 US$\n";
+    desk.reads(
+        amounts,
+        "--symbol $ --symbol € --symbol US$",
+        &bodies(&["5", "-2.5", "7"]),
+    );
+    assert_has(
+        &desk.read(amounts, "--symbol $").err,
+        "`--symbol 'FIELD=€'`",
+    );
+    let rates = "a;b\n19%;\n-7,5 %;\n0;\n";
+    desk.reads(rates, "--percent a", &bodies(&["0.19", "-0.075", "0"]));
+    assert_has(
+        &desk.read("a\n19\n", "--percent a").err,
+        "ambiguous without a `%`",
+    );
+    for (value, advice) in [
+        ("19%", "--percent"),
+        ("3.10 CR", "sign"),
+        ("3.10DR", "sign"),
+    ] {
+        let said = desk.read(format!("a\n{value}\n"), "").err;
+        assert!(
+            said.contains(advice) && !said.contains("--symbol") && !said.contains("--null"),
+            "{said}"
+        );
+    }
+}

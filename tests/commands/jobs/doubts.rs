@@ -130,7 +130,7 @@ fn a_late_record() {
         "late",
         "`--order newest-first`",
         [program, FALLING, options],
-        [ADD, FALLING, options],
+        [ADD, FALLING, "--as Row"],
     );
 }
 

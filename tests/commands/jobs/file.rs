@@ -48,9 +48,9 @@ fn a_mistake_gets_its_line_and_its_cause() {
         ),
         (
             "",
-            "[output.Total]\nfile = 'a.csv.gz'\nformat = 'csv'",
+            "[output.Total]\nfile = 'a.csv.zst'\nformat = 'csv'",
             7,
-            "does not write `.gz`",
+            "does not write `.zst`",
         ),
         (
             "",
@@ -61,8 +61,8 @@ fn a_mistake_gets_its_line_and_its_cause() {
         (
             "",
             "[output.Total]\nfile = '{month}.csv'",
-            7,
-            "does not fill in `{month}`",
+            6,
+            "cannot fill in `{month}`",
         ),
         (
             "",

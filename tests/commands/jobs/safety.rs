@@ -461,7 +461,7 @@ fn the_name_in_a_footer_stays_out_of_a_new_project() {
         "day,amount\n2030-01-01,5.5\n2030-01-02,6.25\n2030-01-03,1.25\nTotal for Ann Smith,13.00\n",
     );
     desk.must("new books --sample b.csv");
-    assert_has(&desk.text("books/pasc.toml"), "footer = \"Total \"");
+    assert_has(&desk.text("books/pasc.toml"), "footer = \"Total\"");
     assert_eq!(desk.shell("grep -r Ann books").out, "");
 }
 

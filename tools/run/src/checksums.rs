@@ -51,7 +51,7 @@ struct Side {
 impl Side {
     fn open(path: &Path, prints: bool, open: &Opener) -> Result<Side, Failed> {
         let name = shown(path, "stdin");
-        let stream = open(path).and_then(|source| Stream::new(source, None));
+        let stream = open(path).and_then(|source| Stream::new(source));
         Ok(Side {
             input: stream.map_err(|error| Failed::read(&name, &error))?.input,
             name,
@@ -134,7 +134,7 @@ mod tests {
     const CSV: [&str; 4] = ["a,b\n", "1,2\n", "1,2\n", "\"x,\"\"y\",\n"];
 
     fn stamped(texts: &[&str], is_csv: bool) -> Vec<u8> {
-        let mut stamper = Stamper::new(is_csv);
+        let mut stamper = Stamper::new(is_csv.then_some(b','));
         let mut out = Vec::new();
         texts
             .iter()

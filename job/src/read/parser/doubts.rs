@@ -1,9 +1,10 @@
 //! Collects the doubts about a parser's files.
 
 use super::{FinishedFile, Parser, PresentFile, Source};
+use crate::read::odd_rows::{self, OddRow};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
-use pasc_traces::phrase::setting;
+use pasc_traces::phrase::option;
 
 /// Bounds the memory of a caller that takes no doubts. All other causes arise only a few times in a file.
 const MAX_WAITING_NO_HANDLER: usize = 10;
@@ -15,9 +16,9 @@ impl Parser<'_> {
         self.doubts.pop_front()
     }
 
-    /// Whether the last row so far looks like a line of totals.
-    pub fn ends_with_totals(&self) -> bool {
-        matches!(&self.source, Some(Source::Foreign(records)) if records.ends_with_totals())
+    /// Those of the last file, once it has ended.
+    pub fn odd_rows(&self) -> &[OddRow] {
+        &self.present.odd_rows
     }
 
     pub(super) fn doubt_unknown_type(&mut self) {
@@ -30,22 +31,6 @@ impl Parser<'_> {
         }
     }
 
-    /// A renamed key reads as its default, and looks just like a key that no record has needed.
-    pub(super) fn doubt_absent_fields(&mut self) {
-        for (whose, rules) in self.processes.iter().zip(&self.rules) {
-            let fields = rules.take_never_present(&whose.program.types);
-            if !fields.is_empty() && self.records > 0 && self.files.options.is_foreign() {
-                let fields = pasc_traces::brief(&fields.join("`, `"));
-                let name = &self.name;
-                let text = phrase!(
-                    "{name}: no record had `{fields}`; check the spelling, or name the column with {}",
-                    setting("column", "FIELD=COLUMN")
-                );
-                self.doubts.push_back(Doubt::new(Cause::AbsentKey, text));
-            }
-        }
-    }
-
     pub(super) fn end_file(&mut self) {
         if self.source.is_none() || self.present.has_ended {
             return;
@@ -53,7 +38,8 @@ impl Parser<'_> {
         self.present.has_ended = true;
         let name = &self.name;
         let bytes = self.present.tally.lock().bytes;
-        if bytes == 0 && !self.present.may_be_empty {
+        let is_blank = matches!(&self.source, Some(Source::Foreign(records)) if records.is_blank);
+        if (bytes == 0 || is_blank) && !self.present.may_be_empty {
             let text = format!(
                 "{name}: the file is empty; check the program that wrote it, or leave it out"
             );
@@ -65,23 +51,37 @@ impl Parser<'_> {
                     .extend(self.present.wrong_checksum(name, u64::MAX));
             }
             let ends_inside_line = self.present.tally.lock().ends_inside_line;
-            let starts_with_sum = self.rules[0].starts_with_sum();
+            self.present.odd_rows = self.present.watched.finish(self.rules[0].leading_terms());
             self.doubts
-                .extend(records.doubts_at_end(ends_inside_line, starts_with_sum));
+                .extend(odd_rows::doubts(&self.present.odd_rows, name));
+            self.doubts.extend(records.doubts_at_end(ends_inside_line));
+            if self.present.tally.lock().is_unexpected_utf8()
+                && Some(records.encoding()) == self.files.options.encoding
+            {
+                let text = phrase!(
+                    "{name} seems to be UTF-8, so {} would garble its letters; remove that setting, or save the file in that encoding or with a byte order mark",
+                    option("encoding")
+                );
+                self.doubts
+                    .push_back(Doubt::new(Cause::WrongEncoding, text));
+            }
             self.doubts
                 .extend(records.escaped_formula(&|column| self.rules[0].is_unused(column)));
             if let Some(cell) = records.decimal_comma() {
                 let doubts = self.rules.iter().map(|it| it.unclear_points(name, cell));
                 self.doubts.extend(doubts.flatten());
             }
-            if self.number == 0 && bytes > 0 {
+            if self.number == 0 && bytes > 0 && !is_blank {
                 self.notes.push(phrase!("note: {name} has no records"));
             }
         }
         let envelope = Vec::from_iter(self.files.options.envelope());
         for (whose, rules) in self.processes.iter().zip(&self.rules) {
-            self.doubts
-                .extend(rules.doubts_at_end(&whose.program.types, name, &envelope));
+            let mut doubts = rules.doubts_at_end(&whose.program.types, name, &envelope);
+            // A trace's open messages may leave out any key.
+            doubts
+                .retain(|doubt| doubt.cause != Cause::AbsentKey || self.files.options.is_foreign());
+            self.doubts.extend(doubts);
             self.doubts
                 .extend(rules.moved_dates(&self.messages.clock, name));
         }

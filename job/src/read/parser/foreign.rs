@@ -2,6 +2,7 @@
 
 use super::{Parser, Source, Step};
 use crate::read::Records;
+use crate::read::odd_rows::advice_on_malformed;
 use crate::read::records::Malformed;
 use crate::read::stream::Stream;
 use pasc_traces::phrase;
@@ -37,15 +38,23 @@ impl Parser<'_> {
         let rules = &self.rules[0];
         rules.summed_terms.take();
         self.is_malformed = false;
+        let mut advice = None;
         let read = records.scan(|found| {
             self.number = found.line;
-            self.messages.input(rules, found, input).map_err(|reason| {
-                Box::new(Malformed {
-                    line: found.line,
-                    text: found.text.to_vec(),
-                    reason,
-                })
-            })
+            match self.messages.input(rules, found, input) {
+                Ok(is_input) => {
+                    self.present.watched.push(found, rules);
+                    Ok(is_input)
+                }
+                Err(reason) => {
+                    advice = advice_on_malformed(found);
+                    Err(Box::new(Malformed {
+                        line: found.line,
+                        text: found.text.to_vec(),
+                        reason,
+                    }))
+                }
+            }
         });
         if records.has_checks() {
             // A damaged line can break the file before it counts as a record.
@@ -58,18 +67,19 @@ impl Parser<'_> {
                 .extend(self.present.wrong_checksum(&self.name, line));
         }
         match read {
-            Ok(Some(Ok(true))) => {
-                records.accept(rules.summed_terms.get());
-                Ok(Step::Record(0, ()))
-            }
+            Ok(Some(Ok(true))) => Ok(Step::Record(0, ())),
             Ok(Some(Ok(false))) => {
                 self.doubt_unknown_type();
                 Ok(Step::Skipped)
             }
             Ok(Some(Err(record))) => {
                 let place = self.place();
-                let problem = Problem::Malformed(phrase!("{place}: {}", record.reason));
-                self.pass_on(*record, input).ok_or(problem)
+                let problem = match advice {
+                    Some(advice) => phrase!("{place}: {}\n   = {}", advice, record.reason),
+                    None => phrase!("{place}: {}", record.reason),
+                };
+                self.pass_on(*record, input)
+                    .ok_or(Problem::Malformed(problem))
             }
             Ok(None) if records.is_in_footer() => Ok(Step::Skipped),
             Ok(None) => Ok(Step::End),

@@ -12,6 +12,7 @@ pub use finished::FinishedFile;
 use crate::read::Records;
 use crate::read::intake::{self, Opener};
 use crate::read::messages::Messages;
+use crate::read::odd_rows::{OddRow, OddRows};
 use crate::read::stream::Stream;
 use crate::read::tally::{SharedTally, Tally};
 use finished::Finished;
@@ -150,6 +151,9 @@ struct PresentFile {
     may_be_empty: bool,
     has_wrong_checksum: bool,
     has_ended: bool,
+    watched: OddRows,
+    /// Known once it has ended.
+    odd_rows: Vec<OddRow>,
 }
 
 enum Source {
@@ -208,11 +212,10 @@ impl<'p> Parser<'p> {
     fn open_next(&mut self) -> Result<bool, Unusable> {
         self.end_file();
         let Some(path) = self.files.paths.pop_front() else {
-            self.doubt_absent_fields();
             return Ok(false);
         };
         let name = shown(&path, "stdin");
-        let tally = Tally::shared(self.files.takes_digests);
+        let tally = Tally::shared(self.files.takes_digests, self.files.options.encoding);
         let source = self.open_source(&path, &name, tally.clone())?;
         self.present = PresentFile {
             index: self.present.index + usize::from(self.source.is_some()),
@@ -241,8 +244,7 @@ impl<'p> Parser<'p> {
         tally: SharedTally,
     ) -> Result<Source, Unusable> {
         let options = &self.files.options;
-        let opened = (self.files.open)(path)
-            .and_then(|source| Stream::tallied(source, options.encoding, tally));
+        let opened = (self.files.open)(path).and_then(|source| Stream::tallied(source, tally));
         let mut stream = opened.map_err(|error| Unusable::read(name, &error))?;
         if options.is_foreign() {
             return self.open_foreign(path, name, stream).map(Source::Foreign);
@@ -259,7 +261,7 @@ impl<'p> Parser<'p> {
             )?;
             return Ok(Source::Frames(stream, frames));
         }
-        let mut objects = Objects::with_window(name, Window::greedy());
+        let mut objects = Objects::with_window(name, Window::greedy(options.encoding));
         objects.text = self
             .codecs
             .iter()

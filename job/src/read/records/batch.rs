@@ -1,6 +1,5 @@
 //! Decodes many lines at once, which costs far less than one short line after another.
 
-use super::charset::Charset;
 use pasc_traces::records::block::{BLOCK_BYTES, Block};
 
 const MAX_BATCH_BYTES: usize = 1 << 13;
@@ -16,9 +15,9 @@ pub(super) struct Batch {
 impl Batch {
     /// The next line, without its `\n`. `None` if it is long, unfinished or not UTF-8; the caller then decodes it alone.
     #[inline]
-    pub(super) fn take_line(&mut self, window: &[u8], charset: &mut Charset) -> Option<&str> {
+    pub(super) fn take_line(&mut self, window: &[u8]) -> Option<&str> {
         if self.taken == self.text.len() {
-            self.fill(window, charset)?;
+            self.fill(window)?;
         }
         let start = self.taken;
         let mut end = start;
@@ -33,15 +32,9 @@ impl Batch {
         }
     }
 
-    fn fill(&mut self, window: &[u8], charset: &mut Charset) -> Option<()> {
-        if *charset == Charset::Windows {
-            return None;
-        }
+    fn fill(&mut self, window: &[u8]) -> Option<()> {
         let end = memchr::memrchr(b'\n', &window[..window.len().min(MAX_BATCH_BYTES)])?;
         let text = simdutf8::basic::from_utf8(&window[..=end]).ok()?;
-        if *charset == Charset::Unknown && !text.is_ascii() {
-            *charset = Charset::Unicode;
-        }
         text.clone_into(&mut self.text);
         self.taken = 0;
         Some(())

@@ -70,7 +70,12 @@ impl Cells {
     }
 
     /// Takes a line without its `\n`. The row is complete unless [`Cells::continues`].
-    pub(super) fn push_line(&mut self, mut line: &str) -> Result<(), Flaw> {
+    pub(super) fn push_line(&mut self, line: &str) -> Result<(), Flaw> {
+        self.push_line_after("\n", line)
+    }
+
+    /// `ending` is that of the line before, for a cell that goes on.
+    pub(super) fn push_line_after(&mut self, ending: &str, mut line: &str) -> Result<(), Flaw> {
         if !self.continues() {
             self.text.clear();
             self.cells.clear();
@@ -82,7 +87,7 @@ impl Cells {
         } else if self.text.len() + line.len() > MAX_RECORD_BYTES {
             return Err(Flaw::TooLong);
         } else {
-            self.text.push('\n');
+            self.text.push_str(ending);
         }
         let start = self.text.len();
         self.text.reserve(line.len() + PADDING.len());
@@ -96,6 +101,12 @@ impl Cells {
             self.resolve_escapes();
         }
         Ok(())
+    }
+
+    /// Takes a line that continues no other. Returns whether it is a whole row.
+    pub(super) fn split_alone(&mut self, line: &str) -> bool {
+        self.open_cell = None;
+        self.push_line(line).is_ok() && !self.continues()
     }
 
     /// Returns false, and leaves no cells, if the line is not plain.
@@ -333,16 +344,6 @@ impl Cells {
                 .is_some_and(|rest| rest.matches('"').count() == 1)
         };
         self.iter().all(|cell| cell.trim().is_empty()) && !is_record()
-    }
-
-    /// A bit for each of the first 64 columns, which is set if the row has no value there.
-    #[inline]
-    pub(super) fn empty_columns(&self) -> u64 {
-        let mut bits = u64::MAX;
-        for cell in self.cells.iter().rev() {
-            bits = bits << 1 | u64::from(cell.start == cell.end);
-        }
-        bits
     }
 
     /// The last cell, if all others are empty.

@@ -1,23 +1,20 @@
 //! The records of plain text: one for each line.
 
 use super::Malformed;
-use super::charset::Charset;
-use super::{Scanned, access_log};
+use super::{Scanned, access_log, text_of};
 use pasc_traces::bytes::window::Window;
 use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::options::{Options, Text};
+use pasc_traces::options::Text;
 use pasc_traces::phrase;
-use pasc_traces::phrase::{Phrase, option, setting};
+use pasc_traces::phrase::setting;
 use pasc_traces::records::fields::Fields;
 use pasc_traces::spelling::cited;
-use pasc_traces::text::Encoding;
 use pasc_traces::unusable::{Problem, Unusable};
 use std::io::BufRead;
 
 pub(super) struct Lines {
     name: String,
-    window: Window,
-    charset: Charset,
+    pub(super) window: Window,
     kind: Text,
     /// The same for every record, like the header of a table.
     pub(super) names: Vec<String>,
@@ -28,7 +25,7 @@ pub(super) struct Lines {
 }
 
 impl Lines {
-    pub(super) fn new(name: &str, window: Window, kind: Text, options: &Options) -> Lines {
+    pub(super) fn new(name: &str, window: Window, kind: Text) -> Lines {
         let names = match kind {
             Text::Lines => &["text"][..],
             Text::AccessLog => &access_log::NAMES,
@@ -36,11 +33,6 @@ impl Lines {
         Lines {
             name: name.to_owned(),
             window,
-            charset: if options.encoding.is_some() {
-                Charset::Unicode
-            } else {
-                Charset::Unknown
-            },
             kind,
             names: names.iter().map(|name| (*name).to_owned()).collect(),
             text: String::new(),
@@ -102,12 +94,7 @@ impl Lines {
             if self.window.bytes().is_empty() {
                 return Ok(false);
             }
-            if self.window.encoding() != Encoding::Utf8 {
-                self.charset = Charset::Unicode;
-            }
-            let text = self
-                .charset
-                .decode_at(&self.window.bytes()[..length], &place)?;
+            let text = text_of(&self.window, length, &place)?;
             self.text.clear();
             self.text += text.trim_start_matches('\u{feff}');
             self.window.skip_line(length);
@@ -129,17 +116,5 @@ impl Lines {
             self.name, self.line
         );
         Some(Doubt::new(Cause::CutOff, text))
-    }
-
-    pub(super) fn notes(&self) -> Vec<Phrase> {
-        let mut notes = Vec::new();
-        if self.charset == Charset::Windows {
-            let name = &self.name;
-            notes.push(phrase!(
-                "note: {name}: read as Windows-1252 ({} names another encoding)",
-                option("encoding")
-            ));
-        }
-        notes
     }
 }

@@ -6,19 +6,19 @@
 mod access_log;
 mod batch;
 mod cells;
-mod charset;
 mod events;
-mod footer;
 mod header;
 mod lines;
+mod markers;
 mod quotes;
 pub(crate) mod table;
-mod totals;
 mod width;
 
 pub use header::{Layout, Wanted};
 
+use crate::read::other_formats;
 use crate::read::stream::Stream;
+use encoding_rs::Encoding;
 use events::Events;
 use lines::Lines;
 use pasc_traces::bytes::window::Window;
@@ -26,13 +26,13 @@ use pasc_traces::checksums;
 use pasc_traces::doubt::Doubt;
 use pasc_traces::options::{Options, TableOptions};
 use pasc_traces::phrase;
-use pasc_traces::phrase::{Phrase, option};
-use pasc_traces::records::SummedTerms;
+use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::records::fields::Fields;
 use pasc_traces::records::members::{Member, Members};
 use pasc_traces::spelling::names;
 use pasc_traces::text::BYTE_ORDER_MARK;
 use pasc_traces::unusable::{Problem, Unusable};
+use std::fmt::Display;
 use std::io::{self, BufRead};
 use table::Table;
 
@@ -80,6 +80,8 @@ enum Checks {
 pub struct Records {
     pub(crate) stream: Stream,
     format: Format,
+    /// Whether it has nothing but white space.
+    pub(crate) is_blank: bool,
 }
 
 enum Format {
@@ -106,8 +108,19 @@ impl Records {
             ));
         }
         let unreadable = |error| Unusable::read(name, &error);
-        let mut window = Window::for_records(MAX_RECORD_BYTES);
+        let mut window = Window::for_records(options.encoding, MAX_RECORD_BYTES);
         let input = &mut stream.input;
+        let first = match options.text {
+            Some(_) => Some(&[][..]),
+            None => first_line(&mut window, input).map_err(unreadable)?,
+        };
+        let is_blank = first.is_none();
+        if let Some(format) = first.and_then(other_formats::of_text) {
+            let problem = format!(
+                "it is {format}, which pasc does not read; ask for an export as CSV or JSON"
+            );
+            return Err(Unusable::file(name, problem));
+        }
         for _ in 0..options.table.skipped_lines.unwrap_or(0) {
             if window.at(input, 0).map_err(unreadable)?.is_none() {
                 return Err(Unusable::file(
@@ -125,7 +138,7 @@ impl Records {
             Checks::Unseen
         };
         let format = if let Some(kind) = options.text {
-            Format::Lines(Lines::new(name, window, kind, options).into())
+            Format::Lines(Lines::new(name, window, kind).into())
         } else if options.table.delimiter.is_none()
             && is_json(name, &mut window, input).map_err(unreadable)?
         {
@@ -133,7 +146,11 @@ impl Records {
         } else {
             Format::Table(Table::open(name, window, input, options, wanted, checks)?.into())
         };
-        Ok(Records { stream, format })
+        Ok(Records {
+            stream,
+            format,
+            is_blank,
+        })
     }
 
     /// Gives the next record to `take`; `None` at the end.
@@ -178,11 +195,11 @@ impl Records {
         }
     }
 
-    /// Notes that the last record has become an input.
-    #[inline]
-    pub(crate) fn accept(&mut self, summed_terms: SummedTerms) {
-        if let Format::Table(table) = &mut self.format {
-            table.accept(summed_terms);
+    pub(crate) fn encoding(&self) -> &'static Encoding {
+        match &self.format {
+            Format::Table(table) => table.window.encoding(),
+            Format::Events(events) => events.objects.window.encoding(),
+            Format::Lines(lines) => lines.window.encoding(),
         }
     }
 
@@ -193,14 +210,9 @@ impl Records {
         }
     }
 
-    /// `starts_with_sum` says that a number of the first record is the sum of those below it.
-    pub(crate) fn doubts_at_end(
-        &self,
-        ends_inside_line: bool,
-        starts_with_sum: bool,
-    ) -> Vec<Doubt> {
+    pub(crate) fn doubts_at_end(&self, ends_inside_line: bool) -> Vec<Doubt> {
         match &self.format {
-            Format::Table(table) => table.doubts_at_end(ends_inside_line, starts_with_sum),
+            Format::Table(table) => table.doubts_at_end(),
             Format::Lines(lines) => Vec::from_iter(lines.doubt_at_end(ends_inside_line)),
             Format::Events(_) => Vec::new(),
         }
@@ -219,10 +231,6 @@ impl Records {
             Format::Table(table) => table.escaped_formula(is_unused),
             Format::Events(_) | Format::Lines(_) => None,
         }
-    }
-
-    pub(crate) fn ends_with_totals(&self) -> bool {
-        matches!(&self.format, Format::Table(table) if table.totals.is_last_row_suspect())
     }
 
     /// Whether the last read has found no record because it skipped a line of the footer. More lines may follow.
@@ -268,10 +276,41 @@ impl Records {
     pub(crate) fn notes(&self) -> Vec<Phrase> {
         match &self.format {
             Format::Table(table) => table.notes(),
-            Format::Lines(lines) => lines.notes(),
-            Format::Events(_) => Vec::new(),
+            Format::Events(_) | Format::Lines(_) => Vec::new(),
         }
     }
+}
+
+/// The first line that is not blank; `None` if there is none. JSON may have no line break, so there this gives only the first byte.
+fn first_line<'w>(
+    window: &'w mut Window,
+    input: &mut impl BufRead,
+) -> io::Result<Option<&'w [u8]>> {
+    for at in 0.. {
+        let end = match window.at(input, at)? {
+            None => break,
+            Some(byte) if byte.is_ascii_whitespace() || BYTE_ORDER_MARK.contains(&byte) => continue,
+            Some(b'{') if matches!(window.at(input, at + 1)?, Some(b'1' | b'\\')) => {
+                window.line_end(input, at)?
+            }
+            Some(b'{' | b'[') => at + 1,
+            Some(_) => window.line_end(input, at)?,
+        };
+        return Ok(Some(&window.bytes()[at..end]));
+    }
+    Ok(None)
+}
+
+/// The first line of a window, which has this length.
+fn text_of(window: &Window, length: usize, place: impl Display) -> Result<&str, Unusable> {
+    simdutf8::basic::from_utf8(&window.bytes()[..length]).map_err(|_| {
+        let encoding = window.encoding().name();
+        let text = phrase!(
+            "this line is not {encoding} text; name the file's encoding, as in {} for most exports from Western Europe and the Americas; `pasc new --sample` suggests one",
+            setting("encoding", "windows-1252")
+        );
+        Unusable::file(place, text)
+    })
 }
 
 /// The first bytes tell the format. The name counts too, so that a stray first line in a JSON file gets an error about JSON.

@@ -3,27 +3,23 @@
 use super::Malformed;
 use super::batch::Batch;
 use super::cells::{Cells, Flaw};
-use super::charset::Charset;
-use super::footer::Footer;
 use super::header::{self, Layout, Wanted};
+use super::markers::Markers;
 use super::quotes::{Quotes, Separator};
-use super::totals::Totals;
 use super::width::Width;
-use super::{Checks, Options, Scanned, counted};
+use super::{Checks, Options, Scanned, counted, text_of};
 use crate::formulas;
+use crate::read::odd_rows::is_date;
 use memchr::memchr;
 use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums::{self, is_closing};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option, setting, switch};
-use pasc_traces::records::SummedTerms;
 use pasc_traces::records::fields::Fields;
 use pasc_traces::spelling::cited;
 use pasc_traces::spelling::numbers::has_decimal_comma;
-use pasc_traces::text::Encoding;
 use pasc_traces::unusable::{Problem, Unusable};
-use std::borrow::Cow;
 use std::collections::{BTreeMap, HashSet};
 use std::io::BufRead;
 
@@ -36,8 +32,7 @@ const EARLY_LINES: u64 = 200;
 
 pub(super) struct Table {
     name: String,
-    window: Window,
-    charset: Charset,
+    pub(super) window: Window,
     batch: Batch,
     cells: Cells,
     pub(super) layout: Layout,
@@ -50,10 +45,9 @@ pub(super) struct Table {
     least_header_bytes: usize,
     width: Width,
     quotes: Quotes,
-    footer: Option<Footer>,
+    markers: Option<Markers>,
     /// The line on which the last row starts.
     pub(super) line: u64,
-    pub(super) totals: Totals,
     /// If they are seen, they are in the last column.
     pub(super) checks: Checks,
     pub(super) malformed: Option<Malformed>,
@@ -84,7 +78,12 @@ impl Table {
         let mut layout =
             header::find(&mut window, input, &options.table, wanted).map_err(unreadable)?;
         layout.delimiter = options.table.delimiter.or(layout.delimiter);
-        let is_unicode = options.encoding.is_some() || window.encoding() != Encoding::Utf8;
+        if let Some(names) = wanted.filter(|names| !layout.is_named && !names.is_empty())
+            && options.table.delimiter.is_some()
+        {
+            header::check_delimiter(&mut window, input, &options.table, names)
+                .map_err(unreadable)?;
+        }
         while window.line() <= layout.skipped_lines {
             let length = window.line_length(input).map_err(unreadable)?;
             window.skip_line(length);
@@ -112,11 +111,6 @@ impl Table {
         let mut table = Table {
             name: name.to_owned(),
             window,
-            charset: if is_unicode {
-                Charset::Unicode
-            } else {
-                Charset::Unknown
-            },
             batch: Batch::default(),
             cells: Cells::new(layout.delimiter, &options.table),
             layout,
@@ -126,9 +120,8 @@ impl Table {
             least_header_bytes: 0,
             width: Width::new(options.table.has_short_rows),
             quotes: Quotes::default(),
-            footer: None,
+            markers: None,
             line: 0,
-            totals: Totals::default(),
             checks,
             malformed: None,
             empty_rows: 0,
@@ -172,7 +165,8 @@ impl Table {
                 table.checks = if is_last { Checks::Seen } else { Checks::Moved };
             }
         }
-        table.footer = Footer::new(layout.delimiter, &options.table);
+        table.markers = Markers::new(layout.delimiter, &options.table, &table.names)
+            .map_err(|why| Unusable::file(name, why))?;
         Ok(table)
     }
 
@@ -199,8 +193,8 @@ impl Table {
         if self.line <= self.layout.skipped_lines + EARLY_LINES {
             self.look_for_decimal_comma();
         }
-        if let Some(footer) = &mut self.footer {
-            footer.note_row(&self.cells);
+        if let Some(markers) = &mut self.markers {
+            markers.note_row(&self.cells);
         }
         Ok(Some(take(&Scanned {
             fields: Fields::Row(self.cells.under(self.own_names())),
@@ -227,35 +221,21 @@ impl Table {
         }
     }
 
-    #[inline]
-    pub(super) fn accept(&mut self, summed_terms: SummedTerms) {
-        self.totals.push(&self.cells, self.line, summed_terms);
-    }
-
     pub(super) fn doubt_at_start(&self) -> Option<Doubt> {
         let line = self.layout.skipped_table?;
         let skipped = self.layout.skipped_lines;
         let (name, header) = (&self.name, skipped + 1);
         let text = phrase!(
-            "{name}:{line}: rows of a table start here, but were skipped as a title, because the header is in line {header}; give each table its own file, or skip them with {}",
+            "{name}:{line}: rows of a table start here, above the header in line {header}, and were left out; if they are records, move the header to the top, or give each table its own file; if they are only a title, add {}",
             setting("skip-lines", skipped)
         );
         Some(Doubt::new(Cause::SkippedTable, text))
     }
 
-    pub(super) fn doubts_at_end(
-        &self,
-        ends_inside_line: bool,
-        starts_with_sum: bool,
-    ) -> Vec<Doubt> {
-        let footer = self
-            .footer
-            .as_ref()
-            .and_then(|footer| footer.doubt(&self.name, self.line, ends_inside_line));
-        self.totals
-            .doubt_at_end(&self.name, starts_with_sum)
-            .into_iter()
-            .chain(footer)
+    pub(super) fn doubts_at_end(&self) -> Vec<Doubt> {
+        let markers = self.markers.iter();
+        markers
+            .filter_map(|markers| markers.doubt(&self.name, self.line))
             .chain(self.quotes.doubts())
             .chain(self.width.doubt(&self.name))
             .collect()
@@ -303,10 +283,16 @@ impl Table {
         let found = self.cells.iter().len();
         let mut advice = if found > expected {
             "a cell that contains the delimiter needs quotes".into()
+        } else if self.cells.iter().any(is_date) {
+            phrase!(
+                "if the missing cells are empty, add {}; otherwise, export the file again",
+                switch("short-rows")
+            )
         } else {
             phrase!(
-                "if the table ends here, add {} with the start of this line; if the missing cells are empty, add {}",
+                "if the table ends here, add {} with the start of this line, or else {}; if the missing cells are empty, add {}",
                 setting("footer", "TEXT"),
+                setting("skip-row", "TEXT"),
                 switch("short-rows")
             )
         };
@@ -371,9 +357,8 @@ impl Table {
             self.window
                 .check_gap(skipped_bytes)
                 .map_err(|error| Unusable::read(&place, &error))?;
-            let (line, length) = match self.batch.take_line(self.window.bytes(), &mut self.charset)
-            {
-                Some(line) => (Cow::Borrowed(line), line.len()),
+            let (line, length) = match self.batch.take_line(self.window.bytes()) {
+                Some(line) => (line, line.len()),
                 None => {
                     let length = self.window.line_length(input);
                     let length = length.map_err(|error| Unusable::read(&place, &error))?;
@@ -382,32 +367,44 @@ impl Table {
                     } else if self.window.bytes().is_empty() {
                         return Ok(false);
                     }
-                    let bytes = &self.window.bytes()[..length];
-                    (self.charset.decode_at(bytes, &place)?, length)
+                    (text_of(&self.window, length, &place)?, length)
                 }
             };
-            if let Some(footer) = &mut self.footer
+            if let Some(markers) = &mut self.markers
                 && !self.cells.continues()
-                && footer.includes(&line)
+                && markers.is_in_footer(line, start, self.header.as_deref())
             {
-                footer.skip(&line, start, self.names.len(), self.header.as_deref());
                 self.is_in_footer = true;
                 self.window.skip_line(length);
                 return Ok(false);
             }
+            // pasc writes a text with its own line endings.
+            let is_exact =
+                self.cells.continues() && (self.unescapes || self.checks == Checks::Seen);
+            let ending = if is_exact {
+                self.window.last_ending()
+            } else {
+                "\n"
+            };
             self.cells
-                .push_line(&line)
+                .push_line_after(ending, line)
                 .map_err(|flaw| Unusable::file(&place, self.cells.explain(flaw)))?;
             self.window.skip_line(length);
             if self.cells.continues() {
                 continue;
-            } else if self.cells.is_blank() {
+            } else if self.cells.is_blank() && !self.is_quoted_record() {
                 self.empty_rows += 1;
             } else if self.cells.lone_last().is_some_and(is_closing)
                 && self.checks != Checks::Declared
             {
                 self.checks = Checks::Seen;
-            } else if self.has_only_names() {
+            } else if self
+                .markers
+                .as_mut()
+                .is_some_and(|markers| markers.skips(&self.cells))
+            {
+                skipped_bytes = 0;
+            } else if self.has_only_names() && !self.is_quoted_record() {
                 if !self
                     .cells
                     .iter()
@@ -426,6 +423,17 @@ impl Table {
             }
             skipped_bytes += length + 1;
         }
+    }
+
+    /// Whether a quote sets the row apart from the header. That is how pasc writes a record that looks blank, or like the header.
+    #[cold]
+    fn is_quoted_record(&self) -> bool {
+        self.cells.row().starts_with('"')
+            && self.cells.used() > 0
+            && self
+                .header
+                .as_ref()
+                .is_none_or(|header| !header.starts_with('"'))
     }
 
     /// Whether the row is a header again, in any case and order.
@@ -455,14 +463,6 @@ impl Table {
             Some(b'\t') => parts.push("tabs between columns".into()),
             Some(other) => parts.push(format!("`{}` between columns", other.escape_ascii()).into()),
         }
-        if self.charset == Charset::Windows {
-            parts.push(phrase!(
-                "read as Windows-1252 ({} names another encoding)",
-                option("encoding")
-            ));
-        } else if self.window.encoding() != Encoding::Utf8 {
-            parts.push("read as UTF-16".into());
-        }
         if self.is_header_assumed {
             let line = self.layout.skipped_lines + 1;
             parts.push(phrase!(
@@ -470,7 +470,10 @@ impl Table {
                 switch("no-header")
             ));
         }
-        let footer_lines = self.footer.as_ref().map_or(0, |footer| footer.lines);
+        let [footer_lines, skipped_rows] = self
+            .markers
+            .as_ref()
+            .map_or([0; 2], |it| [it.footer_lines, it.skipped_rows]);
         let counts = [
             (
                 "read",
@@ -486,6 +489,7 @@ impl Table {
             ),
             ("skipped", self.empty_rows, "empty row", ""),
             ("skipped", self.repeated_headers, "repeated header", ""),
+            ("skipped", skipped_rows, "marked row", ""),
             ("skipped", footer_lines, "line", " below the table"),
         ];
         for (verb, count, noun, rest) in counts.into_iter().filter(|(_, count, ..)| *count > 0) {

@@ -3,8 +3,13 @@
 //! The window never waits for more than the parser needs.
 
 use crate::bounded::{reserve, too_large};
-use crate::text::{Decoder, Encoding, NotText};
+use crate::phrase;
+use crate::phrase::setting;
+use crate::text::{decode_into, starts_with_zero};
+use crate::unusable::Unusable;
+use encoding_rs::{Decoder, Encoding, UTF_8};
 use memchr::{memchr, memchr_iter, memrchr};
+use std::collections::VecDeque;
 use std::io::{self, BufRead, ErrorKind, Read};
 
 /// The most bytes of one JSON value.
@@ -15,10 +20,13 @@ const PIECE_BYTES: usize = 1 << 16;
 const ROOM_BYTES: usize = 2 * PIECE_BYTES;
 
 /// Decoded bytes that were read and not yet skipped.
-#[derive(Default)]
 pub struct Window {
-    /// `None` until the first bytes have told the encoding.
-    decoder: Option<Decoder>,
+    decoder: Decoder,
+    /// The bytes that were skipped and dropped.
+    dropped: u64,
+    /// Whether the first line has ended with a bare `\n`. If so, `returns` has the offset and the spelling of each other ending.
+    is_unix: Option<bool>,
+    returns: VecDeque<(u64, &'static str)>,
     /// Those before `start` are skipped.
     bytes: Vec<u8>,
     start: usize,
@@ -33,19 +41,39 @@ pub struct Window {
     record_limit: Option<usize>,
 }
 
-impl Window {
-    pub fn greedy() -> Window {
+impl Default for Window {
+    fn default() -> Window {
         Window {
+            decoder: UTF_8.new_decoder(),
+            dropped: 0,
+            is_unix: None,
+            returns: VecDeque::new(),
+            bytes: Vec::new(),
+            start: 0,
+            position: (0, 0),
+            after_return: false,
+            has_ended: false,
+            is_greedy: false,
+            record_limit: None,
+        }
+    }
+}
+
+impl Window {
+    /// A byte order mark overrides the encoding.
+    pub fn greedy(encoding: Option<&'static Encoding>) -> Window {
+        Window {
+            decoder: encoding.unwrap_or(UTF_8).new_decoder(),
             is_greedy: true,
             ..Window::default()
         }
     }
 
     /// A window for another system's file. It takes whatever its input has ready, so that a record of many lines is parsed once.
-    pub fn for_records(limit_bytes: usize) -> Window {
+    pub fn for_records(encoding: Option<&'static Encoding>, limit_bytes: usize) -> Window {
         Window {
             record_limit: Some(limit_bytes),
-            ..Window::greedy()
+            ..Window::greedy(encoding)
         }
     }
 
@@ -72,8 +100,15 @@ impl Window {
         self.position.1
     }
 
-    pub fn encoding(&self) -> Encoding {
-        self.decoder.as_ref().map_or(Encoding::Utf8, |d| d.encoding)
+    pub fn encoding(&self) -> &'static Encoding {
+        self.decoder.encoding()
+    }
+
+    /// How the line that was skipped last has ended, in a file whose lines usually end with `\n`.
+    pub fn last_ending(&self) -> &'static str {
+        let after = self.dropped + self.start as u64;
+        let found = self.returns.binary_search_by_key(&after, |(at, _)| at + 1);
+        found.map_or("\n", |index| self.returns[index].1)
     }
 
     /// The byte at an offset; `None` past the end of the input.
@@ -141,6 +176,11 @@ impl Window {
 
     #[cold]
     fn drop_skipped(&mut self) {
+        self.dropped += self.start as u64;
+        let passed = self
+            .returns
+            .partition_point(|(at, _)| at + 1 < self.dropped);
+        self.returns.drain(..passed);
         self.bytes.drain(..self.start);
         self.bytes.shrink_to(4 * ROOM_BYTES);
         self.start = 0;
@@ -164,46 +204,48 @@ impl Window {
             let more = held.min(limit.saturating_sub(held));
             reserve(&mut self.bytes, more + 2 * ROOM_BYTES)?;
         }
-        match (&mut self.decoder, input.fill_buf()) {
-            (_, Err(error)) if error.kind() == ErrorKind::Interrupted => {}
-            (_, Err(error)) => return Err(error),
-            (decoder, Ok([])) => {
-                decoder.iter_mut().for_each(|d| d.finish(&mut self.bytes));
-                self.has_ended = true;
-            }
-            (Some(decoder), Ok(piece)) => {
-                let piece = &piece[..piece.len().min(PIECE_BYTES)];
-                let used = if self.is_greedy {
-                    decoder.all(piece, &mut self.bytes);
-                    piece.len()
-                } else {
-                    decoder.line(piece, &mut self.bytes)
-                };
-                input.consume(used);
-            }
-            (None, Ok(_)) => self.detect_encoding(input)?,
+        let piece = match input.fill_buf() {
+            Err(error) if error.kind() == ErrorKind::Interrupted => return Ok(true),
+            piece => piece?,
+        };
+        let mut used = piece.len().min(PIECE_BYTES);
+        if !self.is_greedy {
+            used = memchr(b'\n', &piece[..used]).map_or(used, |at| at + 1);
+        }
+        self.has_ended = piece.is_empty();
+        decode_into(
+            &mut self.decoder,
+            &piece[..used],
+            self.has_ended,
+            &mut self.bytes,
+        );
+        input.consume(used);
+        if self.dropped == 0 && starts_with_zero(&self.bytes) {
+            let problem = phrase!(
+                "it starts with a zero byte, so it is not text; UTF-16 without a byte order mark needs {} or `utf-16be`",
+                setting("encoding", "utf-16le")
+            );
+            return Err(Unusable::io_error(ErrorKind::InvalidData, problem));
         }
         self.unify_line_endings(held);
         Ok(true)
     }
 
-    fn detect_encoding(&mut self, input: &mut impl BufRead) -> io::Result<()> {
-        let mut first = Vec::new();
-        let mut sample = input.take(Encoding::SAMPLE_BYTES as u64);
-        sample.read_to_end(&mut first)?;
-        let encoding = Encoding::of(&first)
-            .ok_or_else(|| io::Error::new(ErrorKind::InvalidData, NotText::utf32().problem))?;
-        let decoder = self.decoder.insert(Decoder::new(encoding));
-        decoder.all(&first, &mut self.bytes);
-        Ok(())
-    }
-
     /// Replaces `\r\n` and `\r` by `\n` from an index on. JSON allows neither in a string.
     fn unify_line_endings(&mut self, from: usize) {
+        if self.is_unix.is_none() {
+            let first = memchr::memchr2(b'\n', b'\r', &self.bytes[from..]);
+            self.is_unix = first.map(|at| self.bytes[from + at] == b'\n');
+        }
         let mut at = from;
         let mut end = from;
         while at < self.bytes.len() {
-            at += usize::from(self.after_return && self.bytes[at] == b'\n');
+            if self.after_return && self.bytes[at] == b'\n' {
+                at += 1;
+                if let Some((_, ending)) = self.returns.back_mut() {
+                    *ending = "\r\n";
+                }
+            }
             let found = memchr(b'\r', &self.bytes[at..]);
             let next = found.map_or(self.bytes.len(), |found| at + found + 1);
             if end < at {
@@ -214,6 +256,9 @@ impl Window {
             self.after_return = found.is_some();
             if self.after_return {
                 self.bytes[end - 1] = b'\n';
+                let ending = (self.dropped + end as u64 - 1, "\r");
+                self.returns
+                    .extend((self.is_unix == Some(true)).then_some(ending));
             }
         }
         self.bytes.truncate(end);

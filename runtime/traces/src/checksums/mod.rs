@@ -38,7 +38,8 @@ fn digits(earlier: &Hasher, own: &[u8]) -> String {
 /// Adds the checks to the lines of one output.
 #[derive(Default)]
 pub struct Stamper {
-    is_csv: bool,
+    /// `None` for JSON.
+    delimiter: Option<u8>,
     /// The number of columns before that of the checks.
     columns: usize,
     lines: i64,
@@ -46,9 +47,9 @@ pub struct Stamper {
 }
 
 impl Stamper {
-    pub fn new(is_csv: bool) -> Stamper {
+    pub fn new(delimiter: Option<u8>) -> Stamper {
         Stamper {
-            is_csv,
+            delimiter,
             ..Stamper::default()
         }
     }
@@ -58,11 +59,13 @@ impl Stamper {
         if self.lacks_header()
             && let Some(end) = text.iter().position(|byte| *byte == b'\n')
         {
-            self.push_header(&[&text[..end], b","].concat(), out);
+            self.push_header(&[&text[..end], self.delimiter.as_slice()].concat(), out);
             text = &text[end + 1..];
         }
         match text {
-            [row @ .., b'\n'] if self.is_csv => self.push_line(&[row, b","], "", out),
+            [row @ .., b'\n'] if let Some(delimiter) = self.delimiter => {
+                self.push_line(&[row, &[delimiter]], "", out)
+            }
             b"{}\n" => self.push_line(&[b"{", JSON_KEY], "", out),
             [members @ .., b'}', b'\n'] => self.push_line(&[members, b", ", JSON_KEY], "", out),
             other => out.extend_from_slice(other),
@@ -73,22 +76,24 @@ impl Stamper {
         if self.lacks_header() {
             self.push_header(b"", out);
         }
-        let start = if self.is_csv {
-            b",".repeat(self.columns)
-        } else {
-            [b"{", JSON_KEY].concat()
+        let start = match self.delimiter {
+            Some(delimiter) => vec![delimiter; self.columns],
+            None => [b"{", JSON_KEY].concat(),
         };
         self.push_line(&[&start], &format!("{EXIT}{exit_code}:"), out);
     }
 
     fn lacks_header(&self) -> bool {
-        self.is_csv && self.lines == 0
+        self.delimiter.is_some() && self.lines == 0
     }
 
-    /// Each of the `names` has a comma after it.
+    /// Each of the `names` has the delimiter after it.
     fn push_header(&mut self, names: &[u8], out: &mut Vec<u8>) {
         let header = [names, NAME.as_bytes(), b"\n"].concat();
-        self.columns = names.iter().filter(|byte| **byte == b',').count();
+        let unquoted = names.split(|byte| *byte == b'"').step_by(2).flatten();
+        self.columns = unquoted
+            .filter(|byte| Some(**byte) == self.delimiter)
+            .count();
         self.count(&header);
         out.extend(header);
     }
@@ -105,7 +110,7 @@ impl Stamper {
             out.extend_from_slice(part);
         }
         out.extend(digits(&self.crc, &out[start..]).as_bytes());
-        out.extend(line_end(self.is_csv));
+        out.extend(line_end(self.delimiter.is_some()));
         self.count(&out[start..]);
     }
 

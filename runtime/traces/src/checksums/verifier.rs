@@ -42,7 +42,7 @@ impl<'l> Checked<'l> {
     fn parse(line: &'l [u8], is_csv: bool) -> Option<Checked<'l>> {
         let line = line.strip_suffix(line_end(is_csv))?;
         let (covered, crc) = line.split_at(line.len().checked_sub(CRC_DIGITS)?);
-        let check = covered.rsplit(|byte| matches!(byte, b'"' | b',')).next()?;
+        let check = covered.rsplit(|byte| b"\",;\t|".contains(byte)).next()?;
         let (number, ending) = str::from_utf8(check).ok()?.split_once(':')?;
         let exit_code = match ending {
             "" => None,
@@ -69,8 +69,8 @@ impl<'l> Checked<'l> {
 
 fn without_last_column(front: &[u8]) -> Vec<u8> {
     front
-        .strip_suffix(b",")
-        .map_or_else(Vec::new, |cells| [cells, b"\n"].concat())
+        .split_last()
+        .map_or_else(Vec::new, |(_, cells)| [cells, b"\n"].concat())
 }
 
 #[derive(Default)]

@@ -177,7 +177,10 @@ impl Typed<'_> {
                 self.push_presence(target);
                 push_bytes(text.as_bytes(), self.out);
             }
-            Conversion::Int if let Some(int) = numbers::int(text) => {
+            Conversion::Int
+                if let Some(int) = numbers::int(text)
+                    && !column.spelling.is_percent =>
+            {
                 rules.add_up(column, int as f64);
                 self.push_presence(target);
                 self.push_words([int]);
@@ -370,7 +373,7 @@ impl Typed<'_> {
 impl Open<'_> {
     #[inline]
     fn int(self, raw: Raw, text: &str) -> Result<i64, Unreadable> {
-        let int = match numbers::int(text) {
+        let int = match numbers::int(text).filter(|_| !self.column.spelling.is_percent) {
             Some(int) => int,
             None => self.column.number(raw, text, true)?.int()?,
         };
@@ -449,6 +452,12 @@ pub fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) 
             setting("skip-lines", "COUNT"),
             switch("no-header")
         );
+        if members.len() == 1 {
+            advice += phrase!(
+                "; if the table has more than one column, check {}",
+                option("delimiter")
+            );
+        }
     }
     if ["body", "crc"]
         .iter()

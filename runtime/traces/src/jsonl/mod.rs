@@ -24,7 +24,6 @@ use crate::phrase;
 use crate::phrase::{Phrase, setting};
 use crate::plan::Rules;
 use crate::record::{Record, Whose};
-use crate::text::Encoding;
 use crate::unusable::brief;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Frame, Header};
@@ -138,8 +137,8 @@ impl<'p> Codec<'p> {
         if self.read_message(line, None, &mut record).is_some() {
             return Ok(Some(record));
         }
-        let json =
-            crate::notation::parse::bytes(line, Encoding::Utf8).map_err(|error| error.in_line())?;
+        let json = crate::notation::parse::bytes(line, encoding_rs::UTF_8)
+            .map_err(|error| error.in_line())?;
         self.take(&object_of(json, Some(line))?, None).map(Some)
     }
 

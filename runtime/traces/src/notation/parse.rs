@@ -2,8 +2,8 @@
 //!
 //! A parsed value can take a hundred times the memory of its text, so the number of its parts has a limit.
 
-use crate::text::Encoding;
 use crate::unusable::brief;
+use encoding_rs::Encoding;
 use serde::de::{DeserializeSeed, Error, MapAccess, SeqAccess, Visitor};
 use serde_json::Value as Json;
 use std::borrow::Cow;
@@ -26,7 +26,7 @@ pub struct SyntaxError {
 
 enum Kind {
     Syntax(String),
-    Encoding(Encoding),
+    Encoding(&'static Encoding),
     TooManyParts,
 }
 
@@ -58,7 +58,7 @@ pub fn parse(text: &str) -> Result<Json, String> {
 }
 
 /// Parses bytes that should be UTF-8. `origin` is the encoding that they were decoded from.
-pub(crate) fn bytes(bytes: &[u8], origin: Encoding) -> Result<Json, SyntaxError> {
+pub(crate) fn bytes(bytes: &[u8], origin: &'static Encoding) -> Result<Json, SyntaxError> {
     whole(str::from_utf8(bytes).map_err(|error| {
         let mut lines = bytes[..error.valid_up_to()].rsplit(|byte| *byte == b'\n');
         SyntaxError {

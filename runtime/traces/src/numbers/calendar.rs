@@ -66,8 +66,9 @@ mod tests {
             -401, -1, 0, 1, 1600, 1900, 1969, 1970, 2000, 2027, 2028, 9999,
         ] {
             for (month, day) in (0..14).flat_map(|month| (0..33).map(move |day| (month, day))) {
-                let expected = chrono::NaiveDate::from_ymd_opt(year, month, day)
-                    .map(|date| date.to_epoch_days().into());
+                let epoch = jiff::civil::date(1970, 1, 1);
+                let date = jiff::civil::Date::new(year, month, day).ok();
+                let expected = date.map(|date| date.duration_since(epoch).as_hours() / 24);
                 assert_eq!(super::days(year.into(), month.into(), day.into()), expected);
             }
         }

@@ -1,7 +1,6 @@
-//! Reports the declared fields that a file lacks.
+//! Reports the declared fields that a file lacks. A renamed key would otherwise read as its default.
 //!
-//! A table has all its columns in its header, so a missing one is a doubt. JSON often leaves out optional keys, so there it also takes
-//! an unused key that looks like a misspelling.
+//! A key that a setting calls rare may be absent, unless an unused one looks like a misspelling of it.
 
 use super::{Column, Rules};
 use crate::doubt::{Cause, Doubt};
@@ -23,7 +22,7 @@ impl Rules {
         file: &str,
         envelope: &[&str],
     ) -> Vec<Doubt> {
-        let mut doubts = Vec::new();
+        let (mut doubts, mut absent) = (Vec::new(), Vec::new());
         for (record, table, column) in self.used().filter(|(.., column)| column.is_lacking()) {
             let offered = table.binding.borrow();
             let unused = offered.unused.iter().map(String::as_str);
@@ -44,7 +43,10 @@ impl Rules {
                     "{file}: no record has `{field}`, but the key {} is unused",
                     cited(key)
                 ),
-                None => continue,
+                None => {
+                    absent.extend((!column.spelling.is_rare).then_some(field));
+                    continue;
+                }
             };
             let column_of = format!("{field}={}", brief_start(similar.unwrap_or("COLUMN")));
             let text = phrase!(
@@ -52,7 +54,15 @@ impl Rules {
                 setting("column", &column_of)
             );
             doubts.push(Doubt::new(Cause::MissingField, text));
-            column.is_accounted_for.set(true);
+        }
+        if let Some(first) = absent.first() {
+            let fields = crate::brief(&absent.join("`, `"));
+            let text = phrase!(
+                "{file}: no record had `{fields}`; if the key has another name now, give that with {}; if only some files have it, add {}",
+                setting("column", format!("{first}=KEY")),
+                setting("rare", first)
+            );
+            doubts.push(Doubt::new(Cause::AbsentKey, text));
         }
         doubts
     }
@@ -64,13 +74,5 @@ impl Rules {
             .map(|(_, table, _)| table)
             .filter(|table| table.has_rows.get());
         tables.all(|table| table.binding.borrow().unused.contains(column))
-    }
-
-    /// The fields that no record of any file had, and that raised no doubt, each as `Payment.amount`.
-    pub fn take_never_present(&self, types: &TypeTable) -> Vec<String> {
-        self.used()
-            .filter(|(.., column)| column.is_lacking() && !column.is_accounted_for.replace(true))
-            .map(|(record, _, column)| format!("{}.{}", types.name(record), column.name))
-            .collect()
     }
 }

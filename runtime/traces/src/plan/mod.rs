@@ -67,8 +67,6 @@ pub struct Column {
     pub fact: Option<Fact>,
     /// Whether a record of the present file has had it.
     pub(crate) is_in_file: Cell<bool>,
-    /// Whether an earlier file has had it, or a doubt has reported it.
-    is_accounted_for: Cell<bool>,
     sum: Cell<Sum>,
     /// How often its default took the place of an empty value.
     pub defaults: Cell<u64>,
@@ -188,10 +186,13 @@ impl Rules {
 
     #[cold]
     pub fn explain(&self, text: &str, why: Unreadable) -> Phrase {
-        self.advised(format!("{} {}", cited(text), why.problem()), why.advice())
+        self.advised(
+            format!("{} {}", cited(text), why.problem()),
+            why.advice(text),
+        )
     }
 
-    /// The fields of the record types that were read at least once.
+    /// The fields of the record types that the present file has had.
     fn used(&self) -> impl Iterator<Item = (TypeId, &Table, &Column)> {
         let tables = (0..)
             .zip(&self.tables)
@@ -222,7 +223,9 @@ impl Rules {
 
     /// How often a default took the place of an empty value.
     pub fn defaults(&self) -> u64 {
-        self.used().map(|(.., column)| column.defaults.get()).sum()
+        let tables = self.tables.iter().filter_map(OnceCell::get);
+        let columns = tables.flat_map(|table| &table.columns);
+        columns.map(|column| column.defaults.get()).sum()
     }
 }
 
@@ -233,8 +236,7 @@ impl Column {
     }
 
     pub fn start_file(&self) {
-        self.is_accounted_for
-            .update(|was| was | self.is_in_file.take());
+        self.is_in_file.take();
         self.sum.take();
         self.mark.take();
         self.points.take();
@@ -250,7 +252,7 @@ impl Column {
         text: &'t str,
         is_for_int: bool,
     ) -> Result<Number<'t>, Unreadable> {
-        if !raw.is_text() {
+        if !raw.is_text() && !self.spelling.is_percent {
             return Number::plain(text);
         }
         let number = Number::parse(text, &self.spelling, raw.trusts_point(is_for_int))?;
@@ -266,7 +268,7 @@ impl Column {
     /// Like [`Column::number`], for a float or a `Decimal` in the usual spelling. `None` also where that has an error to give.
     #[inline]
     pub(crate) fn short_number(&self, value: Verbatim) -> Option<Short> {
-        let number = Short::read(value.text)?;
+        let number = Short::read(value.text).filter(|_| !self.spelling.is_percent)?;
         let is_clear = match self.spelling.decimal_mark {
             _ if !value.is_text => return Some(number),
             Some(mark) => number.mark.is_none_or(|shown| shown == mark),
@@ -276,7 +278,7 @@ impl Column {
             }
             None => !number.may_be_thousands(),
         };
-        (is_clear && self.spelling.symbol.is_none() && agrees(&self.mark, number.mark))
+        (is_clear && self.spelling.symbols.is_empty() && agrees(&self.mark, number.mark))
             .then_some(number)
     }
 

@@ -19,6 +19,7 @@ pub struct Table {
     pub(super) binding: RefCell<Binding>,
     /// For an object that the reader has not scanned, such as one in a cell.
     pub nodes: RefCell<Vec<Node>>,
+    /// Whether the present file has given it a record.
     pub(super) was_used: Cell<bool>,
     /// Whether the present file has given it rows of a table.
     pub(super) has_rows: Cell<bool>,
@@ -84,6 +85,7 @@ impl Table {
     pub(super) fn start_file(&self) {
         self.binding.borrow_mut().start_file();
         self.has_rows.set(false);
+        self.was_used.set(false);
         self.columns.iter().for_each(Column::start_file);
         for path in self.fills.iter().flat_map(|fill| &fill.path) {
             path.borrow_mut().start_file();

@@ -92,6 +92,23 @@ impl<'t> Verbatim<'t> {
 }
 
 impl<'t> Row<'t> {
+    /// A cell that a short row lacks is empty.
+    #[inline]
+    pub fn cell(&self, index: usize) -> &'t str {
+        self.cells
+            .get(index)
+            .map_or("", |cell| &self.text[cell.clone()])
+    }
+
+    /// A bit for each of the first 64 columns, which is set if the row has no value there.
+    #[inline]
+    pub fn empty_columns(&self) -> u64 {
+        let cells = self.cells.iter().rev();
+        cells.fold(u64::MAX, |bits, cell| {
+            bits << 1 | u64::from(cell.is_empty())
+        })
+    }
+
     /// `None` if the row lacks the cell.
     #[inline]
     pub(crate) fn verbatim(&self, index: usize) -> Option<Verbatim<'t>> {
@@ -115,10 +132,7 @@ impl<'r, 't> Fields<'r, 't> {
     pub fn value(&self, index: usize) -> Value<'r, 't> {
         match self {
             Fields::Row(row) => Value::from(Raw::Cell {
-                text: row
-                    .cells
-                    .get(index)
-                    .map_or("", |cell| &row.text[cell.clone()]),
+                text: row.cell(index),
                 between_commas: row.between_commas,
             }),
             Fields::Line { cells, .. } => Value::from(Raw::Cell {
@@ -130,7 +144,7 @@ impl<'r, 't> Fields<'r, 't> {
         }
     }
 
-    pub(crate) fn name(&self, index: usize) -> Cow<'t, str> {
+    pub fn name(&self, index: usize) -> Cow<'t, str> {
         match self {
             Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => {
                 Cow::Borrowed(&names[index])
@@ -145,7 +159,7 @@ impl<'r, 't> Fields<'r, 't> {
         }
     }
 
-    pub(crate) fn indexes(&self) -> impl Iterator<Item = usize> {
+    pub fn indexes(&self) -> impl Iterator<Item = usize> {
         let (count, parts) = match self {
             Fields::Row(Row { names, .. }) | Fields::Line { names, .. } => {
                 (names.len(), Parts::default())

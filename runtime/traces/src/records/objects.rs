@@ -401,7 +401,7 @@ mod tests {
             text.into(),
             text.replace('\n', "\r").into(),
             utf16(&windows, u16::to_le_bytes),
-            utf16(text, u16::to_be_bytes),
+            utf16(&format!("\u{feff}{text}"), u16::to_be_bytes),
             windows.into(),
         ];
         for (form, bytes) in forms.iter().enumerate() {
@@ -536,7 +536,7 @@ mod tests {
             ),
             (
                 b"\xff\xfe{\0}\0\n\0{",
-                "t:2: byte 1 of the line is not UTF-16 text",
+                "t:2: byte 1 of the line is not UTF-16LE text",
             ),
         ];
         for (bytes, expected) in cases {

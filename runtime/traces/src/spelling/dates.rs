@@ -1,9 +1,9 @@
 //! Values of `Date` in `std.date`. A date is the day that is written, so no zone moves it.
 
 use super::times::{self, DateOrder};
-use super::{Spelling, Unreadable, formats};
-use crate::numbers::{self, calendar, confirm, push_int};
-use chrono::{Datelike, NaiveDate, NaiveTime};
+use super::{Spelling, Unreadable};
+use crate::numbers::{self, calendar, push_int};
+use jiff::civil;
 use pasc_vm::types::{Type, TypeTable};
 
 /// The year, month and day.
@@ -57,7 +57,7 @@ pub(crate) fn read(
     spelling: &Spelling,
 ) -> Result<(Date, Option<DateOrder>), Unreadable> {
     if let Some(format) = &spelling.date_format
-        && let Some(date) = formats::read(text, format)?.and_then(|parts| parts.date)
+        && let Some(date) = format.read(text)?.and_then(|parts| parts.date)
     {
         return Ok((fields(date)?, None));
     }
@@ -67,14 +67,12 @@ pub(crate) fn read(
         other => other,
     })?;
     // Spreadsheets and databases add midnight to their dates.
-    if parts.clock.is_some_and(|clock| clock != NaiveTime::MIN) {
+    if parts.clock.is_some_and(|clock| clock != civil::Time::MIN) {
         return Err(Unreadable::TimeInDate);
     }
     Ok((fields(parts.date.ok_or(Unreadable::NotDate)?)?, parts.order))
 }
 
-fn fields(date: NaiveDate) -> Result<Date, Unreadable> {
-    let [year, month, day] = [date.year().into(), date.month().into(), date.day().into()];
-    confirm(calendar::days(year, month, day) == Some(date.to_epoch_days().into()));
-    valid([year, month, day]).ok_or(Unreadable::NotDate)
+fn fields(date: civil::Date) -> Result<Date, Unreadable> {
+    valid([date.year().into(), date.month().into(), date.day().into()]).ok_or(Unreadable::NotDate)
 }

@@ -13,6 +13,7 @@ pub mod zones;
 
 use crate::phrase;
 use crate::phrase::{Phrase, option, setting};
+use formats::DateFormat;
 use numbers::Mark;
 use times::DateOrder;
 use zones::{ClockChange, Zone};
@@ -21,11 +22,12 @@ use zones::{ClockChange, Zone};
 #[derive(Clone, Default, Debug)]
 pub struct Spelling {
     pub decimal_mark: Option<Mark>,
-    /// A currency or unit that may stand beside a number.
-    pub symbol: Option<String>,
+    /// The currencies or units that may stand beside a number, with the longest first.
+    pub symbols: Vec<String>,
+    /// Whether `19%` is 0.19.
+    pub is_percent: bool,
     pub date_order: Option<DateOrder>,
-    /// A format of `strftime`.
-    pub date_format: Option<String>,
+    pub date_format: Option<DateFormat>,
     /// The unit of a bare number that stands for a time.
     pub unit_nanos: Option<i64>,
     /// The offset of a time that names none. Without it, such a time of day is refused.
@@ -35,6 +37,8 @@ pub struct Spelling {
     pub clock_change: Option<ClockChange>,
     /// Texts that stand for a missing value.
     pub nulls: Vec<String>,
+    /// Whether a file may lack the key.
+    pub is_rare: bool,
 }
 
 /// One option for a [`Spelling`].
@@ -42,8 +46,10 @@ pub struct Spelling {
 pub enum Setting {
     DecimalMark(Mark),
     Symbol(String),
+    Percent,
+    Rare,
     DateOrder(DateOrder),
-    DateFormat(String),
+    DateFormat(DateFormat),
     UnitNanos(i64),
     UtcOffsetSeconds(i32),
     Zone(Zone),
@@ -65,10 +71,14 @@ impl Spelling {
         let own = settings
             .iter()
             .filter(|(field, _)| field.as_deref().is_some_and(&is_field));
-        for (_, setting) in general.chain(own).cloned() {
+        let has_own_symbol = own.clone().any(|(_, it)| matches!(it, Setting::Symbol(_)));
+        for (field, setting) in general.chain(own).cloned() {
             match setting {
                 Setting::DecimalMark(mark) => spelling.decimal_mark = Some(mark),
-                Setting::Symbol(symbol) => spelling.symbol = Some(symbol),
+                Setting::Symbol(_) if field.is_none() && has_own_symbol => {}
+                Setting::Symbol(symbol) => spelling.add_symbol(symbol),
+                Setting::Percent => spelling.is_percent = true,
+                Setting::Rare => spelling.is_rare = true,
                 Setting::DateOrder(order) => spelling.date_order = Some(order),
                 Setting::DateFormat(format) => spelling.date_format = Some(format),
                 Setting::UnitNanos(unit) => spelling.unit_nanos = Some(unit),
@@ -83,6 +93,13 @@ impl Spelling {
         }
         spelling
     }
+
+    pub fn add_symbol(&mut self, symbol: String) {
+        let place = self
+            .symbols
+            .partition_point(|other| other.len() > symbol.len());
+        self.symbols.insert(place, symbol);
+    }
 }
 
 /// Why a text is not read.
@@ -90,6 +107,7 @@ impl Spelling {
 pub enum Unreadable {
     NotNumber,
     AmbiguousNumber,
+    NoPercentSign,
     /// The number contradicts `--decimal-mark`.
     OtherMark,
     /// The number contradicts an earlier one of its field.
@@ -120,6 +138,9 @@ impl Unreadable {
             Unreadable::NotNumber => "is not a number",
             Unreadable::AmbiguousNumber => {
                 "is ambiguous: its separator could mark decimals or thousands"
+            }
+            Unreadable::NoPercentSign => {
+                "is ambiguous without a `%`: it could be a percentage or a fraction"
             }
             Unreadable::OtherMark => "does not fit the given decimal mark",
             Unreadable::MixedMarks => {
@@ -152,16 +173,29 @@ impl Unreadable {
         }
     }
 
-    /// What the person who runs the file can do.
-    pub(crate) fn advice(self) -> Option<Phrase> {
+    /// What the person who runs the file can do about this text. No advice may lose a number, its sign or its scale.
+    pub(crate) fn advice(self, text: &str) -> Option<Phrase> {
+        let has_digits = text.contains(|char: char| char.is_ascii_digit());
         Some(match self {
-            Unreadable::NotNumber => {
-                phrase!(
-                    "{} reads a text as a missing value, and {} gives a field its currency or unit",
-                    setting("null", "TEXT"),
-                    setting("symbol", "FIELD=TEXT")
-                )
+            Unreadable::NotNumber | Unreadable::NotBool if !has_digits => {
+                phrase!("if it means that there is no value, add {}", setting("null", "TEXT"))
             }
+            Unreadable::NotNumber if text.contains('%') => {
+                phrase!("{} reads `19%` as 0.19", setting("percent", "FIELD"))
+            }
+            Unreadable::NotNumber => match numbers::unit_of(text) {
+                Some(unit) if numbers::is_side(unit) => {
+                    "if it has a mark of debit or credit, declare the field as `text`, and let the handler choose the sign".into()
+                }
+                Some(unit) => phrase!(
+                    "{} allows that currency or unit, and converts nothing; a field can have several",
+                    setting("symbol", format!("FIELD={unit}"))
+                ),
+                None => phrase!(
+                    "{} gives a field its currency or unit",
+                    setting("symbol", "FIELD=TEXT")
+                ),
+            },
             Unreadable::AmbiguousNumber => {
                 phrase!(
                     "choose with {} or {}",
@@ -183,10 +217,6 @@ impl Unreadable {
             ),
             Unreadable::NotWhole => "declare the field as `Decimal` or `float`".into(),
             Unreadable::TooLarge | Unreadable::TooPrecise => "a `text` keeps every digit".into(),
-            Unreadable::NotBool => phrase!(
-                "{} reads a text as a missing value",
-                setting("null", "TEXT")
-            ),
             Unreadable::NotTime => {
                 phrase!(
                     "check {}, or give the format, as in {}",
@@ -249,7 +279,7 @@ impl Unreadable {
                     setting("clock-change", "later")
                 )
             }
-            Unreadable::NoZone => return None,
+            Unreadable::NoZone | Unreadable::NoPercentSign | Unreadable::NotBool => return None,
         })
     }
 }

@@ -10,6 +10,10 @@ use smallvec::SmallVec;
 const DECIMAL_PLACES: u32 = 18;
 const DECIMAL_ONE: u64 = 10_u64.pow(DECIMAL_PLACES);
 
+pub const CURRENCIES: [&str; 16] = [
+    "$", "€", "£", "¥", "￥", "₹", "US$", "CA$", "A$", "R$", "zł", "kr", "CHF", "EUR", "GBP", "USD",
+];
+
 /// What separates the whole part of a number from its fraction.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Mark {
@@ -47,7 +51,22 @@ impl<'t> Number<'t> {
         spelling: &Spelling,
         trusts_point: bool,
     ) -> Result<Number<'t>, Unreadable> {
-        let (is_negative, digits) = split_sign(text, spelling.symbol.as_deref());
+        if !spelling.is_percent {
+            return Number::amount(split_sign(text, &spelling.symbols), spelling, trusts_point);
+        }
+        let mut number = Number::amount(split_sign(text, &["%"]), spelling, trusts_point)?;
+        if !text.contains('%') && number.digits().any(|digit| digit != b'0') {
+            return Err(Unreadable::NoPercentSign);
+        }
+        number.exponent = number.exponent.saturating_sub(2);
+        Ok(number)
+    }
+
+    fn amount(
+        (is_negative, digits): (bool, &'t str),
+        spelling: &Spelling,
+        trusts_point: bool,
+    ) -> Result<Number<'t>, Unreadable> {
         let read = |mark| Number::with_mark(is_negative, digits, mark);
         if let Some(mark @ (Mark::Point | Mark::Comma)) = spelling.decimal_mark {
             return read(mark).ok_or_else(|| match read(Mark::Point).or(read(Mark::Comma)) {
@@ -258,11 +277,34 @@ pub fn has_decimal_comma(text: &str) -> bool {
         && parsed().is_ok_and(|number| number.mark == Some(Mark::Comma))
 }
 
+/// What stands beside the digits of `-$5`, `12%` or `20 kg`, but not of a code such as `C85`.
+pub fn unit_of(text: &str) -> Option<&str> {
+    const MAX_CHARS: usize = 3;
+    let is_numeric =
+        |char: char| char.is_ascii_digit() || char.is_whitespace() || "+-−.,'()".contains(char);
+    let unit = text.trim_matches(is_numeric);
+    let is_sign = unit.contains(['$', '€', '£', '¥', '￥', '₹', '%']);
+    let is_word = text.contains(char::is_whitespace)
+        && unit.chars().all(char::is_alphabetic)
+        && (text.ends_with(unit) || CURRENCIES.contains(&unit));
+    let has_digits = text.contains(|char: char| char.is_ascii_digit());
+    let is_short = (1..=MAX_CHARS).contains(&unit.chars().count());
+    (has_digits && is_short && (is_sign || is_word || is_side(unit) && text.contains(['.', ','])))
+        .then_some(unit)
+}
+
+/// Whether a unit marks a debit or a credit. As a symbol, it would lose the sign that it stands for.
+pub fn is_side(unit: &str) -> bool {
+    unit.starts_with(char::is_uppercase)
+        && ["dr", "db", "cr", "d", "c", "s", "h"].contains(&&*unit.to_lowercase())
+}
+
 /// Whether a number is negative, and its text without sign and symbol.
-fn split_sign<'t>(text: &'t str, symbol: Option<&str>) -> (bool, &'t str) {
+fn split_sign<'t>(text: &'t str, symbols: &[impl AsRef<str>]) -> (bool, &'t str) {
     let without_symbol = |text: &'t str| {
+        let mut symbols = symbols.iter().map(AsRef::as_ref);
         let rest =
-            symbol.and_then(|symbol| text.strip_prefix(symbol).or(text.strip_suffix(symbol)));
+            symbols.find_map(|symbol| text.strip_prefix(symbol).or(text.strip_suffix(symbol)));
         rest.map_or(text, str::trim)
     };
     let text = without_symbol(text);

@@ -1,18 +1,44 @@
 //! Times and durations in their usual spellings, as whole microseconds.
 //!
-//! This file only splits a text into its parts, and decides whether their order is clear. chrono knows the calendar.
+//! This file only splits a text into its parts, and decides whether their order is clear. jiff knows the calendar.
 
 use super::numbers::{split_digits, write_decimal};
-use super::{Spelling, Unreadable, formats};
+use super::{Spelling, Unreadable};
 use crate::numbers::{calendar, confirm, push_int};
 pub use crate::time::span;
-use chrono::{DateTime, Datelike, Month, NaiveDate, NaiveTime, SecondsFormat, Timelike, Weekday};
+use jiff::SignedDuration;
+use jiff::civil::{self, Date, DateTime};
+use std::fmt::Write;
 
 const SECOND: i64 = 1_000_000;
 /// Unless an option decides, a longer duration is written as a time.
 pub const YEAR: u64 = 366 * 86_400 * SECOND as u64;
 /// As in POSIX, the years 69 to 99 are in the 20th century.
-const FIRST_SHORT_YEAR: u32 = 69;
+const FIRST_SHORT_YEAR: i16 = 69;
+const EPOCH: DateTime = civil::datetime(1970, 1, 1, 0, 0, 0, 0);
+const MONTHS: [&str; 12] = [
+    "january",
+    "february",
+    "march",
+    "april",
+    "may",
+    "june",
+    "july",
+    "august",
+    "september",
+    "october",
+    "november",
+    "december",
+];
+const WEEKDAYS: [&str; 7] = [
+    "monday",
+    "tuesday",
+    "wednesday",
+    "thursday",
+    "friday",
+    "saturday",
+    "sunday",
+];
 
 /// The order of the parts of a date such as `03/04/30`.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -37,8 +63,8 @@ pub struct Time {
 /// What a text says about a time.
 pub(super) struct Parts {
     /// `None` for a length of time, such as `08:30`.
-    pub(super) date: Option<NaiveDate>,
-    pub(super) clock: Option<NaiveTime>,
+    pub(super) date: Option<Date>,
+    pub(super) clock: Option<civil::Time>,
     pub(super) offset_seconds: Option<i32>,
     /// As in [`Time`].
     pub(super) order: Option<DateOrder>,
@@ -50,7 +76,7 @@ pub(super) struct Written<'t> {
     date: [&'t str; 3],
     /// What stands between the first two parts of the date.
     separator: &'t str,
-    clock: Option<NaiveTime>,
+    clock: Option<civil::Time>,
     offset_seconds: Option<i32>,
     may_be_range: bool,
 }
@@ -62,7 +88,7 @@ pub(super) fn written(text: &str) -> Option<Written<'_>> {
 /// Reads a date, with or without a time of day.
 pub fn time(text: &str, spelling: &Spelling) -> Result<Time, Unreadable> {
     if let Some(format) = &spelling.date_format
-        && let Some(parts) = formats::read(text, format)?
+        && let Some(parts) = format.read(text)?
     {
         return parts.time(spelling);
     }
@@ -88,31 +114,46 @@ pub fn offset(text: &str) -> Option<i32> {
     scanner.zone().filter(|_| scanner.0.is_empty())
 }
 
-pub(super) fn checked_date(year: i32, month: u32, day: u32) -> Option<NaiveDate> {
-    let date = NaiveDate::from_ymd_opt(year, month, day);
-    confirm(
-        date.map(|date| date.to_epoch_days().into())
-            == calendar::days(year.into(), month.into(), day.into()),
-    );
+pub(super) fn checked_date(year: i16, month: i8, day: i8) -> Option<Date> {
+    let date = Date::new(year, month, day).ok();
+    confirm(date.map(days_since_1970) == calendar::days(year.into(), month.into(), day.into()));
     date
+}
+
+fn days_since_1970(date: Date) -> i64 {
+    date.duration_since(EPOCH.date()).as_hours() / 24
+}
+
+/// The date and the time of day in UTC. `None` outside the years 1 to 9999.
+pub(super) fn civil(micros: i64) -> Option<DateTime> {
+    let time = EPOCH.checked_add(SignedDuration::from_micros(micros)).ok();
+    time.filter(|time| time.year() > 0)
+}
+
+/// The place from 0 of a name, which can be shortened to three letters.
+fn index_among(names: &[&str], word: &str) -> Option<usize> {
+    let is_it =
+        |name: &&str| name.eq_ignore_ascii_case(word) || name[..3].eq_ignore_ascii_case(word);
+    names.iter().position(is_it)
 }
 
 impl Parts {
     #[inline]
-    fn time(&self, spelling: &Spelling) -> Result<Time, Unreadable> {
-        let date = self.date.unwrap_or_default();
-        let local = date.and_time(self.clock.unwrap_or_default()).and_utc();
+    pub(super) fn time(&self, spelling: &Spelling) -> Result<Time, Unreadable> {
+        let clock = self.clock.unwrap_or_default();
+        let local = self.date.map_or(0, days_since_1970) * 86_400 + seconds_of(clock);
         let is_plain_date = self.clock.is_none() && self.offset_seconds.is_none();
         let offset = match (self.offset_seconds, &spelling.zone) {
             _ if self.date.is_none() => 0,
             (Some(offset), _) => offset,
-            (None, Some(zone)) if is_plain_date => zone.offset_of_day(local.timestamp())?,
-            (None, Some(zone)) => zone.offset(local.timestamp(), spelling.clock_change)?,
+            (None, Some(zone)) if is_plain_date => zone.offset_of_day(local),
+            (None, Some(zone)) => zone.offset(local, spelling.clock_change)?,
             (None, None) if is_plain_date => spelling.utc_offset_seconds.unwrap_or(0),
             (None, None) => spelling.utc_offset_seconds.ok_or(Unreadable::NoZone)?,
         };
         Ok(Time {
-            micros: local.timestamp_micros() - i64::from(offset) * SECOND,
+            micros: (local - i64::from(offset)) * SECOND
+                + i64::from(clock.subsec_nanosecond() / 1000),
             order: self.order,
             is_plain_date,
             is_moved: is_plain_date && offset > 0,
@@ -120,12 +161,16 @@ impl Parts {
     }
 }
 
+fn seconds_of(clock: civil::Time) -> i64 {
+    clock.duration_since(civil::Time::MIN).as_secs()
+}
+
 impl Written<'_> {
     #[inline]
     pub(super) fn parts(&self, spelling: &Spelling) -> Result<Parts, Unreadable> {
         let (date, order) = self.day(spelling.date_order)?;
         if let Some(format) = &spelling.date_format
-            && formats::contradicts(format, self.date, self.separator, date)
+            && format.contradicts(self.date, self.separator, date)
         {
             return Err(Unreadable::OtherFormat);
         }
@@ -142,7 +187,7 @@ impl Written<'_> {
         })
     }
 
-    fn day(&self, given: Option<DateOrder>) -> Result<(NaiveDate, Option<DateOrder>), Unreadable> {
+    fn day(&self, given: Option<DateOrder>) -> Result<(Date, Option<DateOrder>), Unreadable> {
         use DateOrder::{Dmy, Mdy, Ymd};
         let [first, second, third] = self.date;
         let is_name = |part: &str| part.starts_with(char::is_alphabetic);
@@ -166,7 +211,7 @@ impl Written<'_> {
         Ok((self.in_order(order).ok_or(Unreadable::NotTime)?, None))
     }
 
-    fn in_order(&self, order: DateOrder) -> Option<NaiveDate> {
+    fn in_order(&self, order: DateOrder) -> Option<Date> {
         let ((DateOrder::Dmy, [day, month, year])
         | (DateOrder::Mdy, [month, day, year])
         | (DateOrder::Ymd, [year, month, day])) = (order, self.date);
@@ -178,10 +223,10 @@ impl Written<'_> {
         };
         let month = match month.len() {
             ..=2 => month.parse().ok()?,
-            _ => month.parse::<Month>().ok()?.number_from_month(),
+            _ => index_among(&MONTHS, month)? as i8 + 1,
         };
         let day = day.parse().ok().filter(|_| day.len() <= 2)?;
-        checked_date(year.cast_signed(), month, day)
+        checked_date(year, month, day)
     }
 }
 
@@ -193,7 +238,7 @@ impl<'t> Scanner<'t> {
     fn written(mut self) -> Option<Written<'t>> {
         let mut written = Written::default();
         if self
-            .attempt(|rest| rest.word().parse::<Weekday>().ok())
+            .attempt(|rest| index_among(&WEEKDAYS, rest.word()))
             .is_some()
         {
             self.gap();
@@ -244,12 +289,12 @@ impl<'t> Scanner<'t> {
             && rest.trim_start().starts_with('-')
             && rest.contains(':')
             && written.offset_seconds.is_some_and(|seconds| {
-                seconds == 0 || seconds.unsigned_abs() > clock.num_seconds_from_midnight()
+                seconds == 0 || i64::from(seconds.abs()) > seconds_of(clock)
             });
         Some(())
     }
 
-    fn clock(&mut self) -> Option<NaiveTime> {
+    fn clock(&mut self) -> Option<civil::Time> {
         let first = self.digits();
         let (hour, minute, second) = if first.len() == 6 {
             (&first[..2], &first[2..4], Some(&first[4..]))
@@ -265,9 +310,9 @@ impl<'t> Scanner<'t> {
         if second.is_some() && self.one_of(b".,").is_some() {
             let digits = self.digits();
             let kept = &digits[..digits.len().min(6)];
-            micros = kept.parse::<u32>().ok()? * 10_u32.pow(6 - kept.len() as u32);
+            micros = kept.parse::<i32>().ok()? * 10_i32.pow(6 - kept.len() as u32);
         }
-        let mut hour: u32 = hour.parse().ok()?;
+        let mut hour: i8 = hour.parse().ok()?;
         let half = self.attempt(|rest| {
             rest.spaces();
             let word = rest.word();
@@ -278,11 +323,17 @@ impl<'t> Scanner<'t> {
         if let Some(half) = half {
             hour = (1..=12)
                 .contains(&hour)
-                .then_some(hour % 12 + 12 * half as u32)?;
+                .then_some(hour % 12 + 12 * half as i8)?;
         }
         // A leap second counts as the second before it.
         let second = second.map_or("0", |second| if second == "60" { "59" } else { second });
-        NaiveTime::from_hms_micro_opt(hour, minute.parse().ok()?, second.parse().ok()?, micros)
+        civil::Time::new(
+            hour,
+            minute.parse().ok()?,
+            second.parse().ok()?,
+            1000 * micros,
+        )
+        .ok()
     }
 
     /// The offset in seconds. Names such as `CST` are not read, because they stand for several zones.
@@ -402,15 +453,19 @@ pub fn write_for_people(micros: i64, out: &mut String) {
 
 /// Returns `None`, and appends nothing, outside the years 1 to 9999.
 fn write_time(micros: i64, out: &mut String) -> Option<()> {
-    let time =
-        DateTime::from_timestamp_micros(micros).filter(|time| (1..=9999).contains(&time.year()))?;
-    let text = time.to_rfc3339_opts(SecondsFormat::AutoSi, true);
+    let digits = match micros % SECOND {
+        0 => 0,
+        fraction if fraction % 1000 == 0 => 3,
+        _ => 6,
+    };
+    let (time, start) = (civil(micros)?, out.len());
+    write!(out, "{time:.digits$}Z").ok()?;
+    let text = &out[start..];
     confirm(
         text.split_at_checked(10)
             .and_then(|(date, clock)| calendar::micros(date, clock))
             == Some(micros),
     );
-    out.push_str(&text);
     Some(())
 }
 
@@ -464,6 +519,11 @@ mod tests {
     #![allow(clippy::unwrap_used, reason = "a test may fail where it stands")]
     use super::*;
     use crate::spelling::Setting;
+    use crate::spelling::formats::DateFormat;
+
+    fn format(format: &str) -> Setting {
+        Setting::DateFormat(DateFormat::new(format).unwrap())
+    }
 
     fn read(text: &str, setting: Option<Setting>) -> Result<String, Unreadable> {
         let settings = Vec::from_iter(setting.map(|setting| (None, setting)));
@@ -508,7 +568,6 @@ mod tests {
 
     #[test]
     fn an_option_settles_what_has_two_meanings() {
-        let format = |format: &str| Setting::DateFormat(format.to_owned());
         for (text, setting, meant) in [
             (
                 "03/04/2030",
@@ -536,8 +595,7 @@ mod tests {
 
     #[test]
     fn a_value_in_the_shape_of_the_format_must_follow_it() {
-        let read =
-            |text: &str, format: &str| read(text, Some(Setting::DateFormat(format.to_owned())));
+        let read = |text: &str, pattern: &str| read(text, Some(format(pattern)));
         for (text, format) in [
             ("01/13/2030", "%d/%m/%Y"),
             ("01/13/2030 08:00", "%d/%m/%Y"),
@@ -565,6 +623,73 @@ mod tests {
     }
 
     #[test]
+    fn a_format_means_what_people_expect() {
+        for (text, pattern, meant) in [
+            ("011230", "%m%d%y", "2030-01-12T00:00:00Z"),
+            ("31.12.69", "%d.%m.%y", "-1d"),
+            (
+                "20300131 080000:5",
+                "%Y%m%d %H%M%S:%f",
+                "2030-01-31T08:00:00.500Z",
+            ),
+            (
+                "20300131080000250",
+                "%Y%m%d%H%M%S%3f",
+                "2030-01-31T08:00:00.250Z",
+            ),
+            (
+                "31 01 2030 9:00 +01:00",
+                "%d %m %Y %k:%M %z",
+                "2030-01-31T08:00:00Z",
+            ),
+            (
+                "31 01 2030 8:00 Z",
+                "%d %m %Y %k:%M %#z",
+                "2030-01-31T08:00:00Z",
+            ),
+            (
+                "2030 Jan 31 08:00:00 PM",
+                "%Y %B %-d %r",
+                "2030-01-31T20:00:00Z",
+            ),
+            (
+                "2030 031 12:05 am",
+                "%Y %j %I:%M %p",
+                "2030-01-31T00:05:00Z",
+            ),
+            ("@1896076800", "@%s", "2030-01-31T08:00:00Z"),
+            ("2030-W05-4", "%G-W%V-%u", "2030-01-31T00:00:00Z"),
+            ("99991231", "%Y%m%d", "9999-12-31T00:00:00Z"),
+        ] {
+            assert_eq!(
+                read(text, Some(format(pattern))).as_deref(),
+                Ok(meant),
+                "{text}"
+            );
+        }
+        for (text, pattern) in [
+            ("11230", "%m%d%y"),
+            ("20300131 80000", "%Y%m%d %H%M%S"),
+            ("2030131", "%Y%m%d"),
+        ] {
+            assert!(read(text, Some(format(pattern))).is_err(), "{text}");
+        }
+    }
+
+    #[test]
+    fn a_literal_z_is_a_zone() {
+        for (end, hour) in [("Z", 8), (" UTC", 8), (" MEZ", 7)] {
+            let settings = [
+                format(&format!("%FT%T{end}")),
+                Setting::UtcOffsetSeconds(3600),
+            ];
+            let spelling = Spelling::of_field(&settings.map(|it| (None, it)), |_| false);
+            let read = time(&format!("1970-01-01T08:00:00{end}"), &spelling);
+            assert_eq!(read.unwrap().micros, hour * 3600 * SECOND, "{end}");
+        }
+    }
+
+    #[test]
     fn a_range_of_times_has_no_offset() {
         for text in ["2030-01-31 18:00-18:15", "31.01.2030 08:00-08:15"] {
             assert_eq!(read(text, None), Err(Unreadable::TimeRange), "{text}");
@@ -577,8 +702,10 @@ mod tests {
             read("2030-01-31 08:00 CST", None),
             Err(Unreadable::NamedZone)
         );
-        assert!(!formats::is_valid("%F %T %Z"));
-        assert!(read("01/02/30", Some(Setting::DateFormat("%d/%m/%Y".to_owned()))).is_err());
+        for pattern in ["%F %T %Z", "%F %", "%J", "today"] {
+            assert!(DateFormat::new(pattern).is_none(), "{pattern}");
+        }
+        assert!(read("01/02/30", Some(format("%d/%m/%Y"))).is_err());
         for text in [
             "",
             "30.02.2030",

@@ -14,6 +14,7 @@ use pasc_traces::plan::path::named;
 use pasc_traces::records::members::Members;
 use pasc_traces::records::members::minified;
 use pasc_traces::spelling::names::alike;
+use std::collections::BTreeSet;
 use std::path::Path;
 
 /// How many records the project's trace gets.
@@ -29,6 +30,10 @@ pub(super) struct Contents {
     pub(super) trace: (String, String),
     pub(super) rows: Rows,
     pub(super) remarks: Option<Remarks>,
+    /// The values of `--skip-row` for the headings between the rows.
+    pub(super) headings: BTreeSet<String>,
+    /// Those since the last row, which are remarks unless another row follows.
+    pending: Vec<Option<String>>,
 }
 
 /// The lines at the end of a table that are no rows.
@@ -52,6 +57,7 @@ impl Contents {
         let mut progress = Progress::of("record");
         loop {
             let read = records.read(|found| {
+                survey.records = contents.records;
                 add(&mut survey, &mut contents.messages, options, &found)?;
                 contents.rows.add(&found);
                 if first.len() < COPIED_RECORDS {
@@ -63,10 +69,7 @@ impl Contents {
                 Problem::Malformed(format!("{}:{}: {text}", path.display(), records.line()).into())
             };
             match read.and_then(|added| added.transpose().map_err(located)) {
-                Ok(Some(())) => match contents.remarks.take() {
-                    Some(remarks) => return Err(skippable(remarks.problem, None)),
-                    None => contents.records += 1,
-                },
+                Ok(Some(())) => contents.add_row()?,
                 Ok(None) => break,
                 // The check of the whole file reports these.
                 Err(Problem::Malformed(_)) if skips_malformed => {}
@@ -84,6 +87,18 @@ impl Contents {
         Ok(contents)
     }
 
+    /// Lines that are no rows, but have a row after them, must be headings.
+    fn add_row(&mut self) -> Result<(), Failed> {
+        self.records += 1;
+        let Some(remarks) = self.remarks.take() else {
+            return Ok(());
+        };
+        let headings = self.pending.drain(..).collect::<Option<Vec<_>>>();
+        self.headings
+            .extend(headings.ok_or_else(|| skippable(remarks.problem, None))?);
+        Ok(())
+    }
+
     fn take_as_remark(
         &mut self,
         problem: Problem,
@@ -94,7 +109,12 @@ impl Contents {
         let may_be_remark =
             matches!(problem, Problem::Malformed(_)) && options.table.footer.is_none();
         let row = records.refused_row().filter(|_| may_be_remark);
-        let footer = row.and_then(|row| self.rows.remark(row, line));
+        let columns = records.table().map_or(0, |(_, names)| names.len());
+        let heading = row.and_then(|row| footer::heading(row, columns));
+        let footer = row
+            .and_then(|row| self.rows.remark(row, line))
+            .or(heading.clone());
+        self.pending.push(heading);
         // A line that starts with a number is more likely a damaged row.
         self.remarks = Some(match (self.remarks.take(), footer) {
             (Some(remarks), Some(_)) if line < remarks.line + footer::MAX_LINES => remarks,

@@ -38,6 +38,8 @@ pub(super) struct Declarations<'s> {
     pub(super) leaves: Vec<Leaf<'s>>,
     /// The values for `--column`: the record, the field and the column.
     pub(super) columns: Vec<[String; 3]>,
+    /// The record and the field of each key that another file may lack.
+    pub(super) rare: Vec<[String; 2]>,
     warnings: Vec<String>,
 }
 
@@ -76,6 +78,7 @@ impl<'s> Declarations<'s> {
             message_fields: 0,
             leaves: Vec::new(),
             columns: Vec::new(),
+            rare: Vec::new(),
             warnings: Vec::new(),
         };
         for (name, object) in messages {
@@ -120,6 +123,9 @@ impl<'s> Declarations<'s> {
                         .then(|| [record.to_owned(), name.clone(), source]),
                 );
             }
+            if shape.is_rare_in(object) {
+                self.rare.push([record.to_owned(), name.clone()]);
+            }
             let ty = self.type_of(record, &name, shape, shape.count < object.count);
             lines += &format!("    {name}: {ty}{comment}\n");
         }
@@ -158,13 +164,13 @@ impl<'s> Declarations<'s> {
                     record: record.to_owned(),
                     field: field.to_owned(),
                     values: &shape.values,
-                    is_always_there: !(is_optional || can_be_absent || shape.has_null),
+                    is_always_there: !(is_optional || can_be_absent || shape.has_null()),
                     verdict,
                 });
                 ty
             }
         };
-        if is_optional || can_be_absent || shape.has_null {
+        if is_optional || can_be_absent || shape.has_null() {
             format!("option<{ty}>")
         } else {
             ty
@@ -201,6 +207,7 @@ impl<'s> Declarations<'s> {
                 leaf.verdict.date_order,
                 leaf.verdict.date_format,
                 leaf.verdict.symbol,
+                leaf.verdict.is_percent,
                 &leaf.values.nulls,
             )
         });
@@ -218,6 +225,9 @@ impl<'s> Declarations<'s> {
         if shared != name {
             self.leaves.retain(|leaf| leaf.record != name);
             self.columns.retain(|[record, ..]| *record != name);
+            for [record, _] in self.rare.iter_mut().filter(|[record, _]| *record == name) {
+                record.clone_from(&shared);
+            }
             self.type_names.remove(&name);
         }
         shared

@@ -1,6 +1,6 @@
-//! Finds the text for `--footer`. A wrong footer would drop records, so the caller reads the file again, and counts them.
+//! Finds the texts for `--footer` and `--skip-row`. A wrong one would drop records, so the caller reads the file again, and counts them.
 
-use pasc_job::read::Found;
+use pasc_job::read::{Found, head};
 use pasc_traces::records::members::Raw;
 
 /// The most lines of remarks below a table.
@@ -9,17 +9,15 @@ pub(super) const MAX_LINES: u64 = 30;
 /// What the rows so far say about a line that follows them.
 #[derive(Default)]
 pub(super) struct Rows {
-    pub(super) last: String,
-    /// The line after that row.
+    /// The line after the last row.
     next_line: u64,
     has_word_first: bool,
 }
 
 impl Rows {
     pub(super) fn add(&mut self, found: &Found) {
-        self.last.clear();
-        self.last += &String::from_utf8_lossy(found.text);
-        self.next_line = found.line + 1 + self.last.matches('\n').count() as u64;
+        let breaks = found.text.iter().filter(|byte| **byte == b'\n').count();
+        self.next_line = found.line + 1 + breaks as u64;
         let first = found.members.first().map(|member| member.value);
         if let Some(Raw::Cell { text, .. }) = first {
             self.has_word_first |= text.starts_with(char::is_alphabetic);
@@ -39,16 +37,16 @@ impl Rows {
         let is_apart = line > self.next_line || !self.has_word_first || is_total;
         (self.next_line > 0 && is_apart).then(|| word.to_owned())
     }
+}
 
-    /// The footer that leaves out the last row: its label, or else its empty cells.
-    pub(super) fn totals(&self) -> Option<String> {
-        let rest = self.last.trim_start_matches(is_padding);
-        let empty_cells = self.last.strip_suffix(rest)?;
-        let start = first_word(&self.last).unwrap_or(empty_cells);
-        start
-            .contains(|char| char != '"' && char != ' ')
-            .then(|| start.to_owned())
-    }
+/// The marker for a line with one cell and no digit, such as `Pending payments`. In a narrow table, that could be a damaged row.
+pub(super) fn heading(row: &str, columns: usize) -> Option<String> {
+    let text = row.trim_matches(is_padding);
+    let is_heading = columns > 2
+        && !text.contains([',', ';', '|', '\t'])
+        && text.contains(' ')
+        && !text.contains(|char: char| char.is_ascii_digit());
+    Some(head(text).to_owned()).filter(|head| is_heading && !head.is_empty())
 }
 
 fn is_padding(char: char) -> bool {

@@ -1,10 +1,11 @@
 //! Finds the layout of a sample: plain text, a table with or without a header, or JSON that may wrap its records.
 
 use super::{names, open};
-use crate::cli::files::{DELIMITERS, FileArgs};
+use crate::cli::files::FileArgs;
 use pasc_console::exit::Failed;
 use pasc_job::options::files::TextLayout;
 use pasc_job::options::settings::{Setting, Settings};
+use pasc_job::options::values::DELIMITERS;
 use pasc_job::read::Layout;
 use pasc_traces::options::Text;
 use pasc_traces::records::members::{Member, Members, Raw};

@@ -5,6 +5,7 @@
 
 mod contents;
 mod declare;
+mod encoding;
 mod footer;
 mod layout;
 mod names;
@@ -31,7 +32,7 @@ use pasc_job::options::JobArgs;
 use pasc_job::options::files::Order;
 use pasc_job::options::printing::DurationForm;
 use pasc_job::plan::Plan;
-use pasc_job::read::{Files, Parser, Step};
+use pasc_job::read::{Files, OddRow, Parser, Step};
 use pasc_job::read::{Records, Stream};
 use pasc_job::replay::Replay;
 use pasc_job::world::start_machines;
@@ -68,7 +69,7 @@ pub struct Sample {
     pub notes: Vec<String>,
     /// If so, nothing tells a header from a record.
     has_only_words: bool,
-    ends_with_totals: bool,
+    odd_rows: Vec<OddRow>,
     /// The first of each cause.
     doubts: BTreeMap<Cause, Phrase>,
 }
@@ -83,8 +84,11 @@ impl Request<'_> {
             ));
         }
         let mut args = given.clone();
+        let guess = encoding::find(path, &mut args)
+            .map_err(|error| Failed::read(path.display(), &error))?;
         let detected = layout::find(path, &mut args)?;
         let mut contents = self.read(&args)?;
+        args.skip_row.extend(std::mem::take(&mut contents.headings));
         if let Some(remarks) = contents.remarks.take() {
             args.footer = Some(remarks.footer);
             if self.read(&args)?.records != contents.records {
@@ -92,9 +96,12 @@ impl Request<'_> {
             }
         }
         let mut sample = self.fit(&contents, &args)?;
-        if given.footer.is_none() && sample.ends_with_totals {
-            sample = self.without_totals(&contents, &args).unwrap_or(sample);
+        if !sample.odd_rows.is_empty() {
+            sample = self
+                .without_odd_rows(&sample, &args, given)
+                .unwrap_or(sample);
         }
+        sample.notes.extend(guess);
         sample.explain(&detected, given);
         Ok(sample)
     }
@@ -103,15 +110,35 @@ impl Request<'_> {
         Contents::read(self.path, &args.options()?, self.skips_malformed)
     }
 
-    /// `None` unless a footer can leave out the last row alone, and that row is the line of totals.
-    fn without_totals(&self, whole: &Contents, args: &FileArgs) -> Option<Sample> {
-        let mut args = args.clone();
-        args.footer = Some(whole.rows.totals()?);
-        let contents = self.read(&args).ok()?;
-        let sample = self.fit(&contents, &args).ok()?;
-        let is_solved =
-            contents.records + 1 == whole.records && !sample.doubts.contains_key(&Cause::TotalsRow);
-        is_solved.then_some(sample)
+    /// `None` unless these rows are certainly no records, and settings can leave out exactly them. Their values then decide no type.
+    fn without_odd_rows(
+        &self,
+        whole: &Sample,
+        args: &FileArgs,
+        given: &FileArgs,
+    ) -> Option<Sample> {
+        let odd = &whole.odd_rows;
+        let attempt = |takes_footer: bool| {
+            let mut args = args.clone();
+            for row in odd {
+                let text = row.setting.clone().filter(|_| row.is_certain)?;
+                if row.is_footer && takes_footer {
+                    args.footer = Some(text);
+                    break;
+                } else if !args.skip_row.contains(&text) {
+                    args.skip_row.push(text);
+                }
+            }
+            let sample = self.fit(&self.read(&args).ok()?, &args).ok()?;
+            let is_solved = sample.records + odd.len() as u64 == whole.records
+                && sample.odd_rows.is_empty()
+                && sample
+                    .doubts
+                    .keys()
+                    .all(|cause| whole.doubts.contains_key(cause));
+            (is_solved && odd.iter().all(|row| row.is_certain)).then_some(sample)
+        };
+        attempt(given.footer.is_none()).or_else(|| attempt(false))
     }
 
     /// Writes a program for the contents, and checks it.
@@ -144,7 +171,7 @@ impl Request<'_> {
             title_lines: 0,
             notes: Vec::new(),
             has_only_words: declarations.has_only_words(),
-            ends_with_totals: false,
+            odd_rows: Vec::new(),
             doubts: BTreeMap::new(),
         };
         let unhandled = self.check_file(&plan, &mut sample)?;
@@ -186,7 +213,7 @@ impl Request<'_> {
             }
             progress.step();
         }
-        sample.ends_with_totals = parser.ends_with_totals();
+        sample.odd_rows = parser.odd_rows().to_vec();
         let remarks = parser.remarks();
         sample.notes = remarks.lines.iter().map(Phrase::to_string).collect();
         Ok(remarks.unhandled)
@@ -226,6 +253,14 @@ impl Sample {
         if let (None, Some(footer)) = (&given.footer, &args.footer) {
             self.notes.push(format!("note: the lines from {} on seem to be totals or remarks, so the job leaves them out; see `footer` in pasc.toml", cited(footer)));
         }
+        if args.skip_row != given.skip_row {
+            let labels = Vec::from_iter(args.skip_row.iter().map(|text| cited(text))).join(", ");
+            self.notes.push(format!("note: the rows with {labels} seem to be balances, totals or headings, so the job leaves them out; see `skip-row` in pasc.toml"));
+        }
+        if let Some(text) = self.odd_rows.iter().find_map(|row| row.setting.as_ref()) {
+            let option = pasc_traces::phrase::setting("skip-row", text);
+            self.notes.push(format!("note: rows that may be no records have had a say in the types; if they are none, delete the project and create it again with {option}"));
+        }
         if let (None, Some(order)) = (given.order, args.order) {
             let finding = match order {
                 Order::NewestFirst => "the newest record comes first, so the job reverses the file",
@@ -251,8 +286,7 @@ impl Sample {
 
 fn open(path: &Path, options: &Options) -> Result<Records, Failed> {
     let name = path.display().to_string();
-    let stream =
-        pasc_job::read::intake::open(path).and_then(|file| Stream::new(file, options.encoding));
+    let stream = pasc_job::read::intake::open(path).and_then(|file| Stream::new(file));
     let stream = stream.map_err(|error| Failed::read(&name, &error))?;
     Ok(Records::open(&name, stream, options, None)?)
 }

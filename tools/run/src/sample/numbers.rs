@@ -1,16 +1,12 @@
 //! Finds out whether a field holds numbers, of which type, and with which decimal mark and symbol.
 
 use super::values::{Example, Reading, Value, Verdict, WhyText};
-use crate::cli::files::MARKS;
-use pasc_traces::spelling::numbers::{Mark, Number, has_decimal_comma};
+use pasc_job::options::values::MARKS;
+use pasc_traces::spelling::numbers::{
+    CURRENCIES, Mark, Number, has_decimal_comma, is_side, unit_of,
+};
 use pasc_traces::spelling::{Spelling, Unreadable};
 
-const CURRENCIES: [&str; 15] = [
-    "$", "€", "£", "¥", "₹", "US$", "CA$", "A$", "R$", "zł", "kr", "CHF", "EUR", "GBP", "USD",
-];
-/// Marks of debit and credit, in lower case. `--symbol` would drop the sign that they stand for.
-const SIDES: [&str; 7] = ["dr", "db", "cr", "d", "c", "s", "h"];
-const MAX_UNIT_CHARS: usize = 3;
 const MARK_OPTION: &str = "`--decimal-mark point` or `comma`";
 
 /// The numeric types, from the narrowest.
@@ -52,6 +48,7 @@ pub(super) struct Numbers {
     /// Whether a value such as `1,73%` or `7,42M` has a decimal comma, even if the field stays text.
     pub(super) has_comma_before_unit: bool,
     symbol: Option<&'static str>,
+    is_percent: bool,
 }
 
 impl Numbers {
@@ -83,6 +80,7 @@ impl Numbers {
             shows_mark: false,
             has_comma_before_unit: false,
             symbol: None,
+            is_percent: false,
         }
     }
 
@@ -103,19 +101,20 @@ impl Numbers {
     }
 
     fn find_symbol(&mut self, text: &str) {
-        if self.given.symbol.is_some() {
+        if !self.given.symbols.is_empty() || self.given.is_percent {
             return;
         }
         let unit = unit_of(text);
         self.symbol = CURRENCIES.into_iter().find(|symbol| Some(*symbol) == unit);
-        if let Some(symbol) = self.symbol {
-            let spellings = self
-                .readings
-                .iter_mut()
-                .map(|reading| &mut reading.spelling);
-            for spelling in spellings.chain([&mut self.given]) {
-                spelling.symbol = Some(symbol.to_owned());
-            }
+        // Earlier numbers without the sign would have another scale.
+        self.is_percent = unit == Some("%") && self.similar == 0;
+        let spellings = self
+            .readings
+            .iter_mut()
+            .map(|reading| &mut reading.spelling);
+        for spelling in spellings.chain([&mut self.given]) {
+            spelling.symbols.extend(self.symbol.map(str::to_owned));
+            spelling.is_percent = self.is_percent;
         }
     }
 
@@ -182,13 +181,16 @@ impl Numbers {
             _ => {}
         }
         let ty = match reading.found {
-            Fits { int: true, .. } if self.symbol.is_none() || !reading.found.decimal => "int",
+            Fits { int: true, .. } if self.given.symbols.is_empty() || !reading.found.decimal => {
+                "int"
+            }
             Fits { decimal: true, .. } => "Decimal",
             _ => "float",
         };
         let has_mark = self.shows_mark || self.unclear.is_some();
         Verdict {
             symbol: self.symbol,
+            is_percent: self.is_percent,
             remark,
             decimal_mark: (self.given.decimal_mark.is_none() && has_mark).then_some(reading.name),
             ..Verdict::of_type(ty)
@@ -208,21 +210,30 @@ impl Numbers {
         let Some(unit) = unit_of(text) else {
             return Verdict::misfit(misfit, "numbers");
         };
-        let has_capital = unit.starts_with(char::is_uppercase);
-        match self.given.symbol.as_deref() {
-            _ if has_capital && SIDES.contains(&&*unit.to_lowercase()) => {
+        match &self.given.symbols[..] {
+            _ if is_side(unit) => {
                 let problem =
                     "may have a mark of debit or credit, which the handler must turn into a sign";
                 Verdict::blocked(misfit, problem, None)
             }
-            None => Verdict::blocked(misfit, "has a unit", Some("`--symbol TEXT`")),
-            Some(symbol) if symbol != unit => {
-                let problem = format!(
-                    "is not in `{symbol}`, and a field of numbers has one currency or unit"
-                );
-                Verdict::blocked(misfit, &problem, None)
+            _ if unit == "%" => {
+                Verdict::blocked(misfit, "is a percentage, unlike other values", None)
             }
-            Some(_) => Verdict::misfit(misfit, "numbers"),
+            [] => Verdict::blocked(misfit, "has a unit", Some(&format!("`--symbol '{unit}'`"))),
+            known if known.iter().all(|symbol| symbol != unit) => {
+                let all = known.iter().map(String::as_str).chain([unit]);
+                let options = Vec::from_iter(all.map(|symbol| format!("--symbol '{symbol}'")));
+                let option = format!(
+                    "`{}`, if another column tells them apart",
+                    options.join(" ")
+                );
+                Verdict::blocked(
+                    misfit,
+                    &format!("is not in `{}`", known.join("` or `")),
+                    Some(&option),
+                )
+            }
+            _ => Verdict::misfit(misfit, "numbers"),
         }
     }
 
@@ -263,23 +274,9 @@ impl Fits {
     }
 }
 
-/// What stands beside the digits of `-$5`, `12%` or `20 kg`, but not of a code such as `C85`.
-fn unit_of(text: &str) -> Option<&str> {
-    let is_numeric =
-        |char: char| char.is_ascii_digit() || char.is_whitespace() || "+-−.,'()".contains(char);
-    let unit = text.trim_matches(is_numeric);
-    let is_sign = unit.contains(['$', '€', '£', '¥', '₹', '%']);
-    let is_word = text.contains(char::is_whitespace)
-        && unit.chars().all(char::is_alphabetic)
-        && (text.ends_with(unit) || CURRENCIES.contains(&unit));
-    let has_digits = text.contains(|char: char| char.is_ascii_digit());
-    let is_short = (1..=MAX_UNIT_CHARS).contains(&unit.chars().count());
-    (has_digits && is_short && (is_sign || is_word)).then_some(unit)
-}
-
 fn resembles_number(text: &str) -> bool {
     let spelling = Spelling {
-        symbol: unit_of(text).map(str::to_owned),
+        symbols: Vec::from_iter(unit_of(text).map(str::to_owned)),
         ..Spelling::default()
     };
     Number::parse(text, &spelling, true).err() != Some(Unreadable::NotNumber)
@@ -294,5 +291,10 @@ fn is_code(text: &str, number: &Number) -> bool {
     let is_hexadecimal =
         text.contains(['e', 'E']) && text.bytes().all(|byte| byte.is_ascii_hexdigit());
     let is_address = text.matches('.').count() == 3 && !text.contains(',');
-    (is_padded || is_phone) && number.mark.is_none() || is_hexadecimal || is_address
+    // Banks pad their amounts to far more digits than a code such as `003.0` has.
+    let is_wide_amount = number.mark.is_some() && text.len() > 7;
+    is_padded && !is_wide_amount
+        || is_phone && number.mark.is_none()
+        || is_hexadecimal
+        || is_address
 }

@@ -57,6 +57,14 @@ impl Declarations<'_> {
         args.date_format
             .extend(values(|verdict| verdict.date_format, true));
         args.symbol.extend(values(|verdict| verdict.symbol, false));
+        let percentages = self.leaves.iter().filter(|leaf| leaf.verdict.is_percent);
+        args.percent
+            .extend(percentages.map(|leaf| self.path(&leaf.record, &leaf.field)));
+        args.rare.extend(
+            self.rare
+                .iter()
+                .map(|[record, field]| self.path(record, field)),
+        );
         let mut holders = BTreeMap::<&str, Vec<&Leaf>>::new();
         for leaf in &self.leaves {
             leaf.values
@@ -119,9 +127,15 @@ impl Declarations<'_> {
             is_meant && leaf.is_always_there && leaf.record == self.messages[0].0
         };
         let mut candidates = self.leaves.iter().filter(is_candidate);
-        let Some((leaf, trend)) =
-            candidates.find_map(|leaf| Some((leaf, leaf.verdict.steps?.trend()?)))
-        else {
+        // Times that the user has named must not go back, whatever their order in the file.
+        let unordered = (!args.time_field.is_empty()).then_some(Trend::Needs(Order::Time));
+        let Some((leaf, trend)) = candidates.find_map(|leaf| {
+            let steps = leaf.verdict.steps?;
+            Some((
+                leaf,
+                steps.trend().or(unordered.filter(|_| steps.count() > 0))?,
+            ))
+        }) else {
             return;
         };
         // A zone could move a plain date to the day before.

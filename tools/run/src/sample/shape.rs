@@ -20,12 +20,26 @@ const LOG_VALUES: [&str; 3] = ["time", "status", "bytes"];
 pub(super) struct Shape {
     /// How many there were, without `null`.
     pub(super) count: u64,
-    pub(super) has_null: bool,
+    nulls: u64,
+    /// Whether none of the records that a project copies has it.
+    is_late: bool,
     pub(super) values: Values,
     pub(super) object: Option<Object>,
     /// The shape of the elements of arrays.
     pub(super) element: Option<Box<Shape>>,
     pub(super) is_too_deep: bool,
+}
+
+impl Shape {
+    pub(super) fn has_null(&self) -> bool {
+        self.nulls > 0
+    }
+
+    /// Whether a shorter file could well lack this key.
+    pub(super) fn is_rare_in(&self, object: &Object) -> bool {
+        let present = self.count + self.nulls;
+        present < object.count && (self.is_late || 10 * present < object.count)
+    }
 }
 
 #[derive(Default)]
@@ -42,6 +56,8 @@ pub(super) struct Survey<'o> {
     shapes: usize,
     /// The line on which the present record starts.
     pub(super) line: u64,
+    /// The records before it.
+    pub(super) records: u64,
 }
 
 impl<'o> Survey<'o> {
@@ -50,6 +66,7 @@ impl<'o> Survey<'o> {
             options,
             shapes: 0,
             line: 0,
+            records: 0,
         }
     }
 
@@ -113,7 +130,8 @@ impl<'o> Survey<'o> {
         });
         Shape {
             count: 0,
-            has_null: false,
+            nulls: 0,
+            is_late: self.records >= super::COPIED_RECORDS as u64,
             values: Values::new(&field, Spelling::of_field(settings, is_field), has_own_unit),
             object: None,
             element: None,
@@ -124,7 +142,7 @@ impl<'o> Survey<'o> {
     fn add(&mut self, shape: &mut Shape, name: &str, raw: Raw, depth: usize) -> Result<(), String> {
         match raw {
             Raw::Json("null") => {
-                shape.has_null = true;
+                shape.nulls += 1;
                 return Ok(());
             }
             Raw::Json(json) if json.starts_with(['{', '[']) && depth >= MAX_DEPTH => {

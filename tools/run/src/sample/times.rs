@@ -2,14 +2,15 @@
 
 use super::order::Steps;
 use super::values::{Example, Reading, Value, Verdict};
-use crate::cli::files::ORDERS;
+use pasc_job::options::values::ORDERS;
+use pasc_traces::spelling::formats::DateFormat;
 use pasc_traces::spelling::times::{self, DateOrder};
 use pasc_traces::spelling::{Spelling, Unreadable};
 
 /// Parts of names, in several languages.
-const DATE_WORDS: [&str; 12] = [
+const DATE_WORDS: [&str; 13] = [
     "date", "datum", "dato", "data", "day", "tag", "dag", "time", "fecha", "valuta", "buchung",
-    "posted",
+    "posted", "ri_qi",
 ];
 const COMPACT_FORMAT: &str = "%Y%m%d";
 const ORDER_OPTION: &str = "`--date-order dmy`, `mdy` or `ymd`";
@@ -97,7 +98,7 @@ impl Times {
                 .iter_mut()
                 .map(|reading| &mut reading.spelling);
             for spelling in spellings.chain([&mut self.given]) {
-                spelling.date_format = Some(COMPACT_FORMAT.to_owned());
+                spelling.date_format = DateFormat::new(COMPACT_FORMAT);
             }
         }
     }

@@ -70,6 +70,7 @@ pub(super) struct Verdict {
     pub(super) date_order: Option<&'static str>,
     pub(super) date_format: Option<&'static str>,
     pub(super) symbol: Option<&'static str>,
+    pub(super) is_percent: bool,
     /// For a field of times.
     pub(super) steps: Option<Steps>,
     pub(super) why_text: Option<WhyText>,

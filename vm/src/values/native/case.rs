@@ -2,7 +2,7 @@
 //!
 //! Programs store such texts as keys, and the members of a service must agree on them, so the tables never change.
 
-use super::{ByteRange, Words, read, string};
+use super::{Words, read, string};
 use crate::base::error::Stop;
 use crate::memory::{Memory, Role};
 use crate::values::bytes;
@@ -14,14 +14,10 @@ const _: () = assert!(matches!(UNICODE_VERSION, (16, 0, 0)));
 /// What it costs to build the two classes that decide the form of a sigma.
 const STEPS_FOR_SIGMA: u64 = 1_000;
 
-/// A copy of the text, unless it is all ASCII.
-fn beyond_ascii<R: Role>(memory: &mut Memory<'_, R>, text: u64) -> Result<Option<String>, Stop> {
-    if ByteRange::whole(memory, text)?.bytes(memory)?.is_ascii() {
-        return Ok(None);
-    }
+fn charged_text<R: Role>(memory: &mut Memory<'_, R>, text: u64) -> Result<String, Stop> {
     let text = read(memory, text)?;
     memory.charge(text.len() as u64)?;
-    Ok(Some(String::from_utf8_lossy(&text).into_owned()))
+    Ok(String::from_utf8_lossy(&text).into_owned())
 }
 
 /// The table has only zeros for a letter that stays as it is.
@@ -37,9 +33,10 @@ pub(super) fn unicode_upper<R: Role>(
     memory: &mut Memory<'_, R>,
     words: Words,
 ) -> Result<u64, Stop> {
-    let Some(text) = beyond_ascii(memory, words[0])? else {
-        return string::to_upper(memory, words);
-    };
+    if let (ascii, true) = string::with_case::<b'a'>(memory, words[0])? {
+        return Ok(ascii);
+    }
+    let text = charged_text(memory, words[0])?;
     let mut upper = String::with_capacity(text.len());
     for letter in text.chars() {
         push_mapped(letter, &to_uppercase(letter), &mut upper);
@@ -51,9 +48,10 @@ pub(super) fn unicode_lower<R: Role>(
     memory: &mut Memory<'_, R>,
     words: Words,
 ) -> Result<u64, Stop> {
-    let Some(text) = beyond_ascii(memory, words[0])? else {
-        return string::to_lower(memory, words);
-    };
+    if let (ascii, true) = string::with_case::<b'A'>(memory, words[0])? {
+        return Ok(ascii);
+    }
+    let text = charged_text(memory, words[0])?;
     let mut word_ends = None;
     if text.contains('Σ') {
         memory.charge(STEPS_FOR_SIGMA)?;

@@ -250,30 +250,35 @@ pub(super) fn repeat<R: Role>(
 }
 
 pub(super) fn to_upper<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
-    with_case::<b'a'>(memory, a)
+    Ok(with_case::<b'a'>(memory, a)?.0)
 }
 
 pub(super) fn to_lower<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {
-    with_case::<b'A'>(memory, a)
+    Ok(with_case::<b'A'>(memory, a)?.0)
 }
 
-/// A copy in which the 26 letters from `FIRST` on have the other case. It changes eight bytes at a time.
+/// A copy in which the 26 letters from `FIRST` on have the other case, and whether it is all ASCII. It changes eight bytes at a time.
 #[inline(always)]
-fn with_case<const FIRST: u8>(memory: &mut Memory<impl Role>, string: u64) -> Result<u64, Stop> {
+pub(super) fn with_case<const FIRST: u8>(
+    memory: &mut Memory<impl Role>,
+    string: u64,
+) -> Result<(u64, bool), Stop> {
     let string = bytes::WordReader::new(memory, string)?;
     let length = string.len();
     if length == 0 {
-        return Ok(0);
+        return Ok((0, true));
     }
     let words = length.div_ceil(8);
     memory.charge(words)?;
     let (copy, _) = memory.take_arena(1 + words)?;
     memory.write(copy, header(length, words))?;
+    let mut bits = 0;
     for index in 0..words {
         let word = string.word(memory, index)?;
+        bits |= word;
         memory.write(at(copy, 1 + index), other_case::<FIRST>(word))?;
     }
-    Ok(copy)
+    Ok((copy, bits.to_le_bytes().is_ascii()))
 }
 
 pub(super) fn is_text<R: Role>(memory: &mut Memory<'_, R>, [a, ..]: Words) -> Result<u64, Stop> {

@@ -8,9 +8,11 @@ mod title;
 use super::TableOptions;
 use super::cells::Cells;
 use pasc_traces::bytes::window::Window;
+use pasc_traces::phrase;
+use pasc_traces::phrase::option;
 use pasc_traces::spelling::numbers::Number;
 use pasc_traces::spelling::{Spelling, Unreadable, names, times};
-use std::borrow::Cow;
+use pasc_traces::unusable::Unusable;
 use std::collections::BTreeMap;
 use std::io::{self, BufRead};
 
@@ -104,14 +106,7 @@ pub(super) fn find(
         let end = window.line_end(input, offset)?;
         let bytes = &window.bytes()[offset..end.min(offset + MAX_BYTES)];
         offset = end + 1;
-        let line = str::from_utf8(bytes).map_or_else(
-            |_| {
-                encoding_rs::WINDOWS_1252
-                    .decode_without_bom_handling(bytes)
-                    .0
-            },
-            Cow::Borrowed,
-        );
+        let line = String::from_utf8_lossy(bytes);
         // Excel takes the delimiter from such a first line.
         if let (0, [b's', b'e', b'p', b'=', delimiter]) =
             (number, line.trim_matches(['\u{feff}', '"']).as_bytes())
@@ -131,6 +126,32 @@ pub(super) fn find(
         ..Layout::default()
     };
     Ok(by_shapes(&trials, is_fixed).map_or(empty, |layout| title::examine(&trials, layout)))
+}
+
+/// For a table whose header names no wanted column. Fails if it would do so with another delimiter than the given one.
+pub(super) fn check_delimiter(
+    window: &mut Window,
+    input: &mut impl BufRead,
+    options: &TableOptions,
+    wanted: &[Wanted],
+) -> io::Result<()> {
+    let free = TableOptions {
+        delimiter: None,
+        ..options.clone()
+    };
+    let layout = find(window, input, &free, Some(wanted))?;
+    let Some(found) = layout
+        .delimiter
+        .filter(|it| layout.is_named && Some(*it) != options.delimiter)
+    else {
+        return Ok(());
+    };
+    let found = found.escape_ascii();
+    let text = phrase!(
+        "it has `{found}` between its columns, but {} says otherwise; change that setting, or remove it",
+        option("delimiter")
+    );
+    Err(Unusable::io_error(io::ErrorKind::InvalidData, text))
 }
 
 /// The layout, if the latest row is clearly the first of the table.
@@ -250,9 +271,10 @@ impl Trial {
             self.start_near(first, &fits)
         };
         let count = self.rows[start..].iter().filter(|row| fits(row)).count();
+        let is_wide_header = start + 1 == self.rows.len() && self.rows[start].count(Kind::Text) > 3;
         // Remarks below a short table can outnumber its rows.
         let is_table = count * width >= self.rows.len() - start
-            && (count > 1 || start == 0 || self.rows[start].named > 0);
+            && (count > 1 || start == 0 || self.rows[start].named > 0 || is_wide_header);
         is_table.then_some((start, count))
     }
 

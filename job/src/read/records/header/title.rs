@@ -14,10 +14,29 @@ pub(super) fn examine(trials: &[Trial], mut layout: Layout) -> Layout {
         let (title, table) = trial.rows.split_at(count);
         let width = table.first().map_or(0, Shape::width);
         let mut runs = title.chunk_by(|row, next| row.width() == next.width());
-        runs.find_map(|run| first_of_table(run, width))
+        let is_header = |row: &&Shape| row.width() == width && row.named > 0;
+        let fitting = table
+            .first()
+            .filter(is_header)
+            .and_then(|header| first_fitting(title, header));
+        fitting
+            .into_iter()
+            .chain(runs.find_map(|run| first_of_table(run, width)))
+            .min_by_key(|row| row.line)
     });
     layout.skipped_table = starts.map(|row| row.line + 1).min();
     layout
+}
+
+/// The first row that could stand under the header, as after `sort`. One without a number or a time must also be right above it.
+fn first_fitting<'t>(title: &'t [Shape], header: &Shape) -> Option<&'t Shape> {
+    title.iter().find(|row| {
+        let has_values = row.filled() > row.count(Kind::Text);
+        row.may_be_row()
+            && row.width() == header.width()
+            && 3 * row.filled() > 2 * header.filled()
+            && (has_values || row.line + 1 == header.line)
+    })
 }
 
 /// The rows have equal width. `width` is that of the real table.

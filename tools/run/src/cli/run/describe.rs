@@ -225,7 +225,8 @@ impl Request {
         let given = &args.options.print;
         let is_csv = options.output == Some(Format::Csv);
         let has_results = !self.job.outputs.is_empty();
-        let is_for_people = is_csv || options.output == Some(Format::Bodies) || has_results;
+        let is_for_people =
+            is_csv || matches!(options.output, Some(Format::Bodies | Format::Lines)) || has_results;
         let prints_more = args.options.output.unwrap_or_default() != Format::Jsonl
             || given.checksums
             || args.state.is_some()
@@ -245,6 +246,10 @@ impl Request {
             "`--accept` takes one `--mode`"
         } else if is_csv && (args.state.is_some() || args.stats == Some(StatsForm::Json)) {
             "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`"
+        } else if options.output == Some(Format::Lines)
+            && (args.state.is_some() || args.stats == Some(StatsForm::Json))
+        {
+            "`--state` and `--stats=json` print JSON, which does not go with plain lines; use `--output bodies`"
         } else if args.inspect.is_given() && (args.accept || args.compare || prints_more) {
             "`--explain` and `--changes` print only their answer; leave out `--accept`, `--compare`, and the options that choose or add output"
         } else if options.print.checksums && protection.mode.len() > 1 {

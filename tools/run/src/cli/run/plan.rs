@@ -8,10 +8,11 @@ use crate::run::{Question, reports};
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
-use pasc_job::plan::Plan;
+use pasc_job::plan::{Delivery, Plan};
 use pasc_job::resume::Start;
 use pasc_vm::Program;
 use std::hash::{BuildHasher, RandomState};
+use std::io::IsTerminal;
 
 pub(super) fn both(
     both: [&Request; 2],
@@ -62,6 +63,9 @@ fn plan(
         || args.scratch.is_some();
     let mut plan = request.plan(programs, mode, (!is_repeated).then_some(hash_key))?;
     plan.delivery = request.delivery();
+    if plan.delivery == Delivery::Print && std::io::stdout().is_terminal() {
+        plan.align_results();
+    }
     plan.reports = reports(args.state, args.stats);
     plan.replaces = args.replace;
     if args.inspect.is_given() {

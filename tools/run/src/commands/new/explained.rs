@@ -4,7 +4,7 @@ use pasc_job::file::keys;
 use pasc_job::options::settings::Setting;
 
 /// By the start of the line.
-const COMMENTS: [(&str, &str); 13] = [
+const COMMENTS: [(&str, &str); 17] = [
     ("as =", "the message that each record becomes"),
     ("time-field =", "sets `now`"),
     ("records =", "the array that holds the records"),
@@ -12,8 +12,12 @@ const COMMENTS: [(&str, &str); 13] = [
     ("layout = \"access", "the usual log of nginx and Apache"),
     (
         "footer =",
-        "the table ends before the line that starts with this text",
+        "the table ends before this line, which each file must have",
     ),
+    ("skip-row =", "the labels of rows that are no records"),
+    ("encoding =", "of every file that has no byte order mark"),
+    ("percent =", "`19%` is 0.19"),
+    ("rare =", "keys that a file may lack"),
     (
         "no-header =",
         "the first row is data, and the columns are numbered",

@@ -1,0 +1,72 @@
+//! Turns the text of a result into the bytes of its file. Each side of a run does so on its own.
+
+use encoding_rs::Encoding;
+use flate2::Compression;
+use flate2::write::GzEncoder;
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option};
+use pasc_traces::spelling::cited;
+use pasc_traces::text::encode;
+use std::io::Write;
+
+#[derive(Clone, Copy, Default)]
+pub(crate) struct Packing {
+    /// UTF-8 if it is `None`.
+    pub(crate) encoding: Option<&'static Encoding>,
+    /// Whether the file starts with a byte order mark.
+    pub(crate) has_mark: bool,
+    pub(crate) is_gzipped: bool,
+}
+
+pub(crate) struct Packer {
+    encoding: Option<&'static Encoding>,
+    lacks_mark: bool,
+    gzip: Option<GzEncoder<Vec<u8>>>,
+}
+
+impl Packer {
+    pub(crate) fn new(packing: Packing) -> Packer {
+        Packer {
+            encoding: packing.encoding,
+            lacks_mark: packing.has_mark,
+            gzip: packing
+                .is_gzipped
+                .then(|| GzEncoder::new(Vec::new(), Compression::fast())),
+        }
+    }
+
+    /// Replaces whole lines by the bytes that the file gets for them now.
+    pub(crate) fn pack(&mut self, lines: &mut Vec<u8>, is_last: bool) -> Result<(), Phrase> {
+        if let Some(encoding) = self.encoding {
+            let mark = if std::mem::take(&mut self.lacks_mark) {
+                "\u{feff}"
+            } else {
+                ""
+            };
+            let text = mark.to_owned() + &String::from_utf8_lossy(lines);
+            *lines = encode(&text, encoding).ok_or_else(|| unwritable(&text, encoding))?;
+        }
+        if let Some(gzip) = &mut self.gzip {
+            let written = gzip.write_all(lines);
+            let finished = written.and_then(|()| if is_last { gzip.try_finish() } else { Ok(()) });
+            finished.map_err(|error| error.to_string())?;
+            *lines = std::mem::take(gzip.get_mut());
+        }
+        Ok(())
+    }
+}
+
+#[cold]
+fn unwritable(text: &str, encoding: &'static Encoding) -> Phrase {
+    let mut words = text.split(|char: char| char.is_ascii() && !char.is_ascii_alphanumeric());
+    let word = cited(
+        words
+            .find(|word| encode(word, encoding).is_none())
+            .unwrap_or(text),
+    );
+    let name = encoding.name();
+    phrase!(
+        "{word} has a character that {name} lacks; choose another {}, or replace that character in the program",
+        option("encoding")
+    )
+}

@@ -1,0 +1,255 @@
+//! Leaves out the lines that `--footer` and `--skip-row` mark, and notices if the footer is missing, or if the table goes on below it.
+//!
+//! A row that only starts like a marker is still a record if it looks like one, as `Total Garden Care` does.
+
+use super::cells::Cells;
+use super::header::Kind;
+use super::{TableOptions, counted};
+use crate::read::odd_rows::is_date;
+use crate::read::odd_rows::labels::{Label, head, words};
+use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option};
+use pasc_traces::plan::binding::position;
+use pasc_traces::spelling::{cited, names};
+
+/// How many rows show what a row of the table can hold.
+const SAMPLED_ROWS: u64 = 200;
+/// This many wide lines can be remarks even below a shorter table.
+const MAX_REMARKS: u64 = 5;
+/// In a table of names and numbers, only such a word tells a remark such as `Average,5` from a row.
+const FIGURES: [&str; 10] = [
+    "average",
+    "mean",
+    "median",
+    "minimum",
+    "maximum",
+    "count",
+    "anzahl",
+    "durchschnitt",
+    "tax",
+    "vat",
+];
+
+pub(super) struct Markers {
+    footer: Option<String>,
+    /// Each text, and the column that it must be in.
+    skipped: Vec<(Option<usize>, String)>,
+    delimiter: Option<u8>,
+    /// Splits the lines that may belong to the footer.
+    cells: Cells,
+    rows: u64,
+    /// What each column holds in the first rows, without repeats.
+    columns: Vec<Vec<Kind>>,
+    pub(super) skipped_rows: u64,
+    pub(super) footer_lines: u64,
+    /// The last line that starts as the footer does, but was read as a record.
+    lookalike: Option<u64>,
+    /// The lines after the first that are as wide as a row.
+    wide_lines: u64,
+    /// Those of them that name no figure, such as an average.
+    unexplained_lines: u64,
+    /// The first line that holds what a row does, or with which the wide lines outnumber the rows.
+    lost_line: Option<u64>,
+}
+
+impl Markers {
+    /// `None` if no option marks a line.
+    pub(super) fn new(
+        delimiter: Option<u8>,
+        options: &TableOptions,
+        header: &[String],
+    ) -> Result<Option<Markers>, Phrase> {
+        let mut skipped = Vec::new();
+        for marker in &options.skipped_rows {
+            let Some((column, text)) = marker.split_once('=') else {
+                skipped.push((None, marker.clone()));
+                continue;
+            };
+            let named = header
+                .iter()
+                .position(|name| name == column || names::alike(name, column));
+            let index = named.or(position(column.trim_start_matches(super::table::NUMBERED)));
+            let column = cited(column);
+            let index = index
+                .ok_or_else(|| phrase!("there is no column {column} for {}", option("skip-row")))?;
+            skipped.push((Some(index), text.to_owned()));
+        }
+        Ok(
+            (options.footer.is_some() || !skipped.is_empty()).then(|| Markers {
+                footer: options.footer.clone(),
+                skipped,
+                delimiter,
+                cells: Cells::new(delimiter, options),
+                rows: 0,
+                columns: vec![Vec::new(); header.len()],
+                skipped_rows: 0,
+                footer_lines: 0,
+                lookalike: None,
+                wide_lines: 0,
+                unexplained_lines: 0,
+                lost_line: None,
+            }),
+        )
+    }
+
+    pub(super) fn note_row(&mut self, row: &Cells) {
+        self.rows += 1;
+        if self.rows > SAMPLED_ROWS {
+            return;
+        }
+        let width = self.columns.len().max(row.iter().len());
+        self.columns.resize_with(width, Vec::new);
+        for (kinds, kind) in self.columns.iter_mut().zip(row.iter().map(kind)) {
+            if !kinds.contains(&kind) {
+                kinds.push(kind);
+            }
+        }
+    }
+
+    /// Whether `--skip-row` leaves a row out. Only a marker that names its column can take a row with a date.
+    #[inline]
+    pub(super) fn skips(&mut self, row: &Cells) -> bool {
+        let is_marked = self.skipped.iter().any(|(column, text)| match column {
+            Some(column) => row.get(*column).starts_with(text) && is_whole(row.get(*column), text),
+            None => {
+                self.starts_with(row.row(), text)
+                    && !row.iter().any(is_date)
+                    && (is_whole(first_value(row), text) || !self.fits(row))
+            }
+        });
+        self.skipped_rows += u64::from(is_marked);
+        is_marked
+    }
+
+    /// Whether a line is the footer, or below it.
+    #[inline]
+    pub(super) fn is_in_footer(&mut self, line: &str, number: u64, header: Option<&str>) -> bool {
+        let starts_so = self
+            .footer
+            .as_ref()
+            .is_some_and(|text| self.starts_with(line, text));
+        (starts_so || self.footer_lines > 0)
+            && self.take_footer_line(line, number, header, starts_so)
+    }
+
+    #[cold]
+    fn take_footer_line(
+        &mut self,
+        line: &str,
+        number: u64,
+        header: Option<&str>,
+        starts_so: bool,
+    ) -> bool {
+        let is_split = self.cells.split_alone(line);
+        let text = self.footer.as_deref().unwrap_or_default();
+        let is_footer = starts_so && is_whole(first_value(&self.cells), text);
+        if self.footer_lines > 0 {
+            self.check_remark(number, is_footer || header == Some(line), is_split);
+        } else if is_split
+            && !is_footer
+            && (self.fits(&self.cells) || self.is_wide() && self.cells.iter().any(is_date))
+        {
+            self.lookalike = Some(number);
+            return false;
+        }
+        self.footer_lines += 1;
+        true
+    }
+
+    /// A marker's text may come after empty cells, and in quotes.
+    fn starts_with(&self, line: &str, marker: &str) -> bool {
+        let text = line.trim_start_matches([' ', '"', self.delimiter.map_or(' ', char::from)]);
+        let starts_in_quotes = || {
+            text.split_once('"').is_some_and(|(cell, rest)| {
+                marker
+                    .strip_prefix(cell)
+                    .is_some_and(|end| rest.starts_with(end))
+            })
+        };
+        line.starts_with(marker)
+            || text.starts_with(marker)
+            || line.contains('"') && starts_in_quotes()
+    }
+
+    /// Whether a row holds what the rows before it have held. The first row must be full.
+    fn fits(&self, row: &Cells) -> bool {
+        let mut columns = self.columns.iter().zip(row.iter().map(kind));
+        row.iter().len() >= self.columns.len()
+            && columns
+                .all(|(kinds, kind)| kinds.contains(&kind) || self.rows == 0 && kind != Kind::Empty)
+    }
+
+    /// Whether the last line has the cells of a row, and fills more than half of them.
+    fn is_wide(&self) -> bool {
+        let filled = self.cells.iter().filter(|cell| !cell.is_empty()).count();
+        self.cells.iter().len() >= self.columns.len() && 2 * filled > self.columns.len()
+    }
+
+    /// Examines a line below the footer.
+    fn check_remark(&mut self, number: u64, is_repeated: bool, is_split: bool) {
+        let is_figure = self.cells.iter().any(|cell| {
+            Label::of(cell) > Label::None || words(cell).any(|word| FIGURES.contains(&&*word))
+        });
+        let is_wide = self.is_wide();
+        self.wide_lines += u64::from(is_wide);
+        self.unexplained_lines += u64::from(is_wide && !is_figure);
+        let is_dated = self.cells.iter().any(is_date);
+        let is_row = is_split && self.fits(&self.cells) && (is_dated || is_wide && !is_figure)
+            || is_dated && self.rows == 0 && self.cells.iter().len() >= self.columns.len();
+        if is_repeated || is_row || self.wide_lines > self.rows.max(MAX_REMARKS) {
+            self.lost_line.get_or_insert(number);
+        }
+    }
+
+    pub(super) fn doubt(&self, file: &str, last_line: u64) -> Option<Doubt> {
+        if let Some(footer) = self.footer.as_deref().filter(|_| self.footer_lines == 0) {
+            let (name, footer) = (option("footer"), cited(footer));
+            let mut text = phrase!(
+                "{file} seems to be cut off, because it lacks its {} {footer}; export it again",
+                name
+            );
+            if let Some(line) = self.lookalike {
+                text += phrase!(
+                    "; if line {line} is the footer, give {} its whole first cell",
+                    name
+                );
+            }
+            return Some(Doubt::new(Cause::CutOff, text));
+        }
+        let text = match (self.lost_line, self.unexplained_lines) {
+            (Some(line), _) => phrase!(
+                "{file}:{line}: the table goes on here, after {} has ended it; leave out subtotals with {} instead, or give each table its own file",
+                option("footer"),
+                option("skip-row")
+            ),
+            (None, 0) => return None,
+            (None, lines) => {
+                let lines = counted(lines, "further line");
+                phrase!(
+                    "{file}: {} ended the table after line {last_line}, and skipped {lines} that could be data; if so, give it a longer text",
+                    option("footer")
+                )
+            }
+        };
+        Some(Doubt::new(Cause::SkippedTable, text))
+    }
+}
+
+fn first_value(row: &Cells) -> &str {
+    row.iter().find(|cell| !cell.is_empty()).unwrap_or_default()
+}
+
+/// Whether a marker is a cell's whole label, or goes on beyond the cell.
+fn is_whole(cell: &str, marker: &str) -> bool {
+    let marker = marker.trim_start_matches('"');
+    !cell.is_empty() && marker.starts_with(cell)
+        || !marker.is_empty() && head(cell) == marker.trim_end()
+}
+
+fn kind(cell: &str) -> Kind {
+    match Kind::of(cell) {
+        Kind::Year => Kind::Value,
+        other => other,
+    }
+}
