@@ -146,6 +146,23 @@ fn a_row_without_the_id_or_date_of_all_others_is_a_doubt() {
             .map(|(end, amount)| format!("a,{amount},{end}\n"));
         files(&[format!("payee,amount,paid\n{}", String::from_iter(rows))])
     };
+    let entries = |ids: &[&str]| {
+        let rows = ids
+            .iter()
+            .zip(30..)
+            .map(|(id, amount)| format!("2030-01-02,a,{amount},{id}\n"));
+        files(&[format!(
+            "day,payee,amount,Entry No.\n{}",
+            String::from_iter(rows)
+        )])
+    };
+    assert_doubt(
+        entries(&["", "7", "8", "9", "", ""]),
+        Cause::UndatedRow,
+        "stdin:2:",
+    );
+    assert_clean(entries(&["", "7", "8", "9", "", "10", ""]), 7);
+    assert_clean(entries(&["", "7", "8", "9"]), 4);
     let day = "2030-01-02";
     assert_doubt(
         invoices(&[day, day, day, ""]),

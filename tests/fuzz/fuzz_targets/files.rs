@@ -9,6 +9,7 @@ use libfuzzer_sys::fuzz_target;
 use pasc_job::read::{Files, Reader};
 use pasc_traces::options::{Options, Text};
 use pasc_traces::spelling::Setting;
+use pasc_traces::spelling::formats::DateFormat;
 use pasc_traces::{Problem, Record, Whose};
 use pasc_vm::frame::Frame;
 use pasc_vm::{Program, wire};
@@ -67,7 +68,11 @@ fn options(choice: u8) -> Options {
         .fields
         .columns
         .extend(chosen(4, "p.i").map(|path| ("i".to_owned(), path)));
+    options.table.footer = chosen(7, "Total");
+    options.table.skipped_rows.extend(chosen(7, "Sub"));
+    options.table.unescapes = chosen(7, "").is_some();
     let settings = chosen(5, "%y%m%d %H")
+        .and_then(|format| DateFormat::new(&format))
         .map(|format| [Setting::DateFormat(format), Setting::UnitNanos(1_000_000)]);
     options.fields.settings.extend(
         settings

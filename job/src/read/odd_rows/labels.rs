@@ -1,5 +1,6 @@
 //! Tells a label such as `Closing balance` from a name such as `Total Wine`. Words only add to the evidence of a file's structure.
 
+use std::collections::HashMap;
 use std::sync::LazyLock;
 
 /// In lower case.
@@ -11,6 +12,19 @@ const BALANCES: &str = "balance saldo solde kontostand anfangssaldo endsaldo sch
 const FILLERS: &str = "grand sub net gross all overall general général geral amount transactions opening closing beginning starting ending \
     initial final previous available brought carried forward as at of on per am au anterior inicial iniziale finale alter \
     neuer ancien nouveau";
+
+/// The label that each word is by itself.
+static SORTS: LazyLock<HashMap<&str, Label>> = LazyLock::new(|| {
+    let lists = [
+        (TOTALS, Label::Total),
+        (BALANCES, Label::Balance),
+        (FILLERS, Label::None),
+    ];
+    let words = lists
+        .into_iter()
+        .flat_map(|(list, label)| list.split(' ').map(move |word| (word, label)));
+    words.collect()
+});
 
 /// From the least to the most telling.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -26,21 +40,19 @@ pub(crate) enum Label {
 
 impl Label {
     pub(crate) fn of(cell: &str) -> Label {
-        let is_key = |word: &String| is_among(TOTALS, word) || is_among(BALANCES, word);
         let is_formula = cell.trim_start().starts_with(['=', '@']) && cell.contains('(');
-        let first = Vec::from_iter(words(head(cell)).filter(|_| !is_formula));
-        if first.iter().any(is_key) && first.iter().all(|it| is_key(it) || is_among(FILLERS, it)) {
-            let is_balance = first.iter().any(|word| is_among(BALANCES, word));
-            return if is_balance {
-                Label::Balance
-            } else {
-                Label::Total
-            };
+        // `None` is a word that no label has.
+        let mut sorts = words(head(cell)).map(|word| SORTS.get(&*word).copied());
+        if let Some(label) = sorts.try_fold(Label::None, |most, sort| Some(most.max(sort?)))
+            && label.is_plain()
+            && !is_formula
+        {
+            return label;
         }
-        match &Vec::from_iter(words(cell))[..] {
-            [first, ..] if is_key(first) => Label::AtEdge,
-            [.., last] if is_among(TOTALS, last) => Label::AtEdge,
-            all if all.iter().any(is_key) => Label::Inside,
+        let sorts = words(cell).map(|word| SORTS.get(&*word).copied().unwrap_or(Label::None));
+        match &Vec::from_iter(sorts)[..] {
+            [Label::Total | Label::Balance, ..] | [.., Label::Total] => Label::AtEdge,
+            all if all.iter().any(|sort| sort.is_plain()) => Label::Inside,
             _ => Label::None,
         }
     }
@@ -57,22 +69,23 @@ pub fn head(cell: &str) -> &str {
     cell[..end.unwrap_or(cell.len())].trim()
 }
 
-/// A quick test of the first three bytes, which every plain label passes.
+/// Whether a cell is a plain label. The first three bytes rule most cells out.
 #[inline]
-pub(super) fn may_be_plain(cell: &str) -> bool {
+pub(super) fn is_plain(cell: &str) -> bool {
     static STARTS: LazyLock<Vec<bool>> = LazyLock::new(|| {
         let mut starts = vec![false; 1 << 15];
-        for word in [TOTALS, BALANCES, FILLERS].join(" ").split(' ') {
+        for word in SORTS.keys() {
             starts[start_of(format!("{word} ").as_bytes())] = true;
         }
         starts
     });
-    match cell.as_bytes() {
+    let may_be_plain = match cell.as_bytes() {
         [b'0'..=b'9', ..] | [] | [_] | [_, _] => false,
         bytes => {
             !bytes[0].is_ascii_alphabetic() || !bytes[..3].is_ascii() || STARTS[start_of(bytes)]
         }
-    }
+    };
+    may_be_plain && Label::of(cell).is_plain()
 }
 
 /// Five bits of a letter are the same in both cases.
@@ -84,8 +97,4 @@ fn start_of(bytes: &[u8]) -> usize {
 pub(crate) fn words(cell: &str) -> impl Iterator<Item = String> {
     let words = cell.split(|char: char| !char.is_alphanumeric());
     words.filter(|word| !word.is_empty()).map(str::to_lowercase)
-}
-
-fn is_among(list: &str, word: &str) -> bool {
-    list.split(' ').any(|own| own == word)
 }

@@ -1,7 +1,7 @@
 //! Notices a line of totals by its *label*, by a *sum* of the numbers above it, or by a *gap*: an empty cell in a column that all other
-//! rows fill. Sums and gaps are cheap to see, so only a row that has one, or that starts as a label does, gets a closer look.
+//! rows fill. Sums and gaps are cheap to see, so only a row that has one, or that starts with a label, gets a closer look.
 
-use super::labels::{Label, may_be_plain};
+use super::labels::{Label, is_plain};
 use super::{MAX_SUSPECTS, OddRow, Row};
 use crate::read::records::Scanned;
 use pasc_traces::doubt::Cause;
@@ -43,7 +43,7 @@ impl Totals {
     pub(super) fn push(&mut self, scanned: &Scanned, number: u64, empty: u64, rules: &Rules) {
         let terms = rules.summed_terms.get();
         let empty = empty & !self.empty_columns;
-        let starts_like_label = || {
+        let starts_with_label = || {
             let mut values = scanned
                 .fields
                 .indexes()
@@ -53,10 +53,10 @@ impl Totals {
                 Raw::Cell { text, .. } => Some(text),
                 Raw::Json(json) => Some(json.strip_prefix('"').unwrap_or_default()),
             });
-            first.is_some_and(may_be_plain)
+            first.is_some_and(is_plain)
         };
         let has_sum = terms.exact > 0 || terms.close > 0 || terms.is_near;
-        if empty != 0 || has_sum || number == 1 || starts_like_label() {
+        if empty != 0 || has_sum || number == 1 || starts_with_label() {
             self.examine(&Row::of(scanned, number), empty, rules);
         }
     }

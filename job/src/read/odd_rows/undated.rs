@@ -1,7 +1,7 @@
 //! Notices the rows of a table that lack the date or id of all others, whatever they say. The first rows show which columns have those.
 
 use super::labels::Label;
-use super::{MAX_SUSPECTS, OddRow, Row, is_date, is_id};
+use super::{MAX_SUSPECTS, OddRow, Row, is_date, is_id, names_id};
 use crate::read::records::Scanned;
 use pasc_traces::doubt::Cause;
 use pasc_traces::records::fields;
@@ -20,6 +20,45 @@ pub(super) struct Undated {
     keyed_rows: u64,
     /// A bit for each column that was empty in one of those.
     empty_columns: u64,
+    id_runs: IdRuns,
+}
+
+/// Finds an id that all rows have except the first and the last ones, as when dated balances stand around the payments.
+/// Each mask has a bit for each column.
+#[derive(Default)]
+struct IdRuns {
+    first_row: Option<OddRow>,
+    /// The columns that are named like an id, and have had at most one run of values, which did not start in the first row.
+    columns: u64,
+    /// Those with at least one, two and three values.
+    filled: [u64; 3],
+    ended: u64,
+}
+
+impl IdRuns {
+    #[inline]
+    fn push(&mut self, scanned: &Scanned, row: &fields::Row, number: u64, empty: u64) {
+        if number == 1 {
+            let names = row.names.iter().take(64).rev();
+            self.columns =
+                empty & names.fold(0, |bits, name| bits << 1 | u64::from(names_id(name)));
+            let odd = Row::of(scanned, number).odd(Cause::UndatedRow, false);
+            self.first_row = Some(OddRow {
+                setting: Some("COLUMN=TEXT".to_owned()),
+                ..odd
+            });
+        }
+        let [one, two, three] = self.filled;
+        self.columns &= !self.ended | empty;
+        self.ended |= one & empty;
+        self.filled = [one | !empty, two | one & !empty, three | two & !empty];
+    }
+
+    fn finish(&mut self) -> Option<OddRow> {
+        self.first_row
+            .take()
+            .filter(|_| self.columns & self.ended & self.filled[2] != 0)
+    }
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -42,6 +81,7 @@ struct Candidate {
 impl Undated {
     #[inline]
     pub(super) fn push(&mut self, scanned: &Scanned, row: &fields::Row, number: u64, empty: u64) {
+        self.id_runs.push(scanned, row, number, empty);
         let has_key = match self.key {
             Some(Key::None) => return,
             Some(Key::Dates(columns)) => has_date(row, columns),
@@ -172,7 +212,11 @@ impl Undated {
                 ..it.row
             }
         });
-        odd.collect()
+        let mut odd = Vec::from_iter(odd);
+        if odd.is_empty() {
+            odd.extend(self.id_runs.finish());
+        }
+        odd
     }
 }
 

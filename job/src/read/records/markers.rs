@@ -112,6 +112,7 @@ impl Markers {
     pub(super) fn skips(&mut self, row: &Cells) -> bool {
         let is_marked = self.skipped.iter().any(|(column, text)| match column {
             Some(column) => row.get(*column).starts_with(text) && is_whole(row.get(*column), text),
+            None if row.row() == text => true,
             None => {
                 self.starts_with(row.row(), text)
                     && !row.iter().any(is_date)

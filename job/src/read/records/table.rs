@@ -15,7 +15,7 @@ use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums::{self, is_closing};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
-use pasc_traces::phrase::{Phrase, option, setting, switch};
+use pasc_traces::phrase::{Phrase, setting, switch};
 use pasc_traces::records::fields::Fields;
 use pasc_traces::spelling::cited;
 use pasc_traces::spelling::numbers::has_decimal_comma;

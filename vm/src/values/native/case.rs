@@ -36,6 +36,11 @@ pub(super) fn unicode_upper<R: Role>(
     if let (ascii, true) = string::with_case::<b'a'>(memory, words[0])? {
         return Ok(ascii);
     }
+    any_upper(memory, words)
+}
+
+#[inline(never)]
+fn any_upper<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Result<u64, Stop> {
     let text = charged_text(memory, words[0])?;
     let mut upper = String::with_capacity(text.len());
     for letter in text.chars() {
@@ -51,6 +56,11 @@ pub(super) fn unicode_lower<R: Role>(
     if let (ascii, true) = string::with_case::<b'A'>(memory, words[0])? {
         return Ok(ascii);
     }
+    any_lower(memory, words)
+}
+
+#[inline(never)]
+fn any_lower<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Result<u64, Stop> {
     let text = charged_text(memory, words[0])?;
     let mut word_ends = None;
     if text.contains('Σ') {
