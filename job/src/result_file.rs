@@ -10,11 +10,14 @@ use pasc_console::file_kind::{FileKind, holds_trace};
 use pasc_console::sum::Sum;
 use pasc_console::target::{names_descriptor, protect_inputs};
 use pasc_traces::checksums;
+use pasc_traces::json::{is_date, is_decimal};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::options::{Options, Text};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting};
 use pasc_vm::Program;
+use pasc_vm::types::Type;
+use std::borrow::Cow;
 use std::fs::File;
 use std::io;
 use std::path::PathBuf;
@@ -26,6 +29,8 @@ pub struct ResultFile {
     lacking: Vec<String>,
     /// Those of its message.
     fields: Vec<String>,
+    /// For each of them, whether its values have digits.
+    are_numeric: Vec<bool>,
     /// If its name has the number of the run: its name in the next run.
     pub(crate) successor: Option<PathBuf>,
     /// And its name in the run before.
@@ -56,9 +61,21 @@ impl ResultFile {
             let fields = program
                 .types
                 .fields(find_message(program, &output.message).ok()?);
-            Some(Vec::from_iter(fields.iter().map(|field| &*field.name)))
+            let is_numeric = |ty| {
+                program.types.get(ty).is_some_and(|ty| {
+                    matches!(ty, Type::Int | Type::Duration)
+                        || is_decimal(&program.types, ty)
+                        || is_date(&program.types, ty)
+                })
+            };
+            Some(
+                fields
+                    .iter()
+                    .map(|it| (&*it.name, is_numeric(it.ty)))
+                    .unzip(),
+            )
         });
-        let fields = fields.unwrap_or_default();
+        let (fields, are_numeric): (Vec<&str>, Vec<bool>) = fields.unwrap_or_default();
         output.table.check(output.format, output.args.checksums)?;
         printing.looks.table = output.table.table(&fields)?;
         printing.packing = output.table.packing(output.is_gzipped)?;
@@ -66,6 +83,7 @@ impl ResultFile {
             path: output.file.clone(),
             printing,
             fields: fields.into_iter().map(str::to_owned).collect(),
+            are_numeric,
             lacking: output.lacking.clone(),
             successor: None,
             predecessor: None,
@@ -158,7 +176,11 @@ impl ResultFile {
             match format {
                 Format::Lines => !found.text.contains(&0),
                 Format::Csv if looks.table.has_no_header => {
+                    let has_digit = |text: Cow<str>| text.contains(|it: char| it.is_ascii_digit());
                     members.len() == looks.table.columns.len()
+                        && members.zip(&looks.table.columns).all(|(it, column)| {
+                            !self.are_numeric[column.field] || it.value.text().is_ok_and(has_digit)
+                        })
                 }
                 Format::Csv => members.all(|it| it.value.text().is_ok_and(|name| is_own(&name))),
                 Format::Bodies => members.all(|it| is_own(&it.name)),

@@ -78,8 +78,8 @@ pub struct FileArgs {
     /// Skip exactly this many lines at the top [default: find the header]
     #[arg(long, value_name = "COUNT", help_heading = FILES)]
     pub skip_lines: Option<u64>,
-    /// End the table before the line that starts with this text, which each file must have
-    #[arg(long, value_name = "TEXT", help_heading = FILES)]
+    /// End the table before the line that starts with this text, or has it in this column; each file must have that line
+    #[arg(long, value_name = "[COLUMN=]TEXT", help_heading = FILES)]
     pub footer: Option<String>,
     /// Leave out each row without a date that starts with this label, or each row that has it in this column; can be repeated
     #[arg(long, value_name = "[COLUMN=]TEXT", help_heading = FILES)]

@@ -11,6 +11,7 @@ use pasc_traces::near::did_you_mean;
 use pasc_traces::phrase;
 use pasc_traces::phrase::{option, switch};
 use pasc_traces::spelling::numbers::Mark;
+use std::collections::BTreeSet;
 
 #[derive(Args, Clone, Default, PartialEq)]
 pub(crate) struct TableArgs {
@@ -119,6 +120,18 @@ impl TableArgs {
             .iter()
             .map(|field| Ok(all[index_of("columns", field, field)?].clone()));
         let chosen = chosen.collect::<Result<Vec<_>, Failed>>()?;
+        let columns = if chosen.is_empty() { all } else { chosen };
+        let mut names = BTreeSet::new();
+        if let Some(twice) = columns
+            .iter()
+            .find(|it| !self.no_header && !names.insert(&it.name))
+        {
+            let problem = format!(
+                "two columns have the name `{}`; rename or remove one",
+                twice.name
+            );
+            return Err(Failed::usage(problem));
+        }
         let delimiter = self
             .delimiter
             .as_deref()
@@ -133,7 +146,7 @@ impl TableArgs {
         Ok(Table {
             delimiter: delimiter.transpose()?,
             has_no_header: self.no_header,
-            columns: if chosen.is_empty() { all } else { chosen },
+            columns,
         })
     }
 }

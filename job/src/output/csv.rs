@@ -26,7 +26,7 @@ pub(crate) struct Table {
 #[derive(Clone, Default, Debug)]
 pub(crate) struct Column {
     /// The index of its field.
-    field: usize,
+    pub(crate) field: usize,
     pub(crate) name: String,
     pub(crate) has_comma: bool,
     pub(crate) date_format: Option<DateFormat>,

@@ -218,6 +218,12 @@ fn utf8_under_another_encoding_is_a_doubt() {
     assert_doubt(western(b""), Cause::WrongEncoding, "seems to be UTF-8");
     assert_clean(western("\u{feff}".as_bytes()), 1);
     assert_clean(western(b"Relev\xe9\n"), 1);
+    let mut renamed = files(&["Empfänger,amount\na,1\n"]);
+    renamed.options.encoding = western(b"").options.encoding;
+    let columns = &mut renamed.options.fields.columns;
+    columns.push(("payee".to_owned(), "Empfänger".to_owned()));
+    let refusal = Parser::open(renamed, whose()).err().unwrap();
+    assert_has(&refusal.to_string(), "seems to be UTF-8");
 }
 
 #[test]

@@ -9,7 +9,7 @@ use pasc_traces::random::Random;
 fn a_line_of_totals_needs_two_signs() {
     for (end, footer) in [
         ("Total,,1,\n", "Total"),
-        (",Account total,608.35,\nBalance,,700,\n", "Account"),
+        (",Account total,608.35,\nBalance,,700,\n", "'Account total'"),
         (",,608.35,\n", ",,"),
     ] {
         let text = format!("{TABLE}{end}");
@@ -103,10 +103,10 @@ fn the_advice_leaves_out_exactly_the_odd_row() {
         ),
         (
             &long,
-            ",Carried over,140,x\n",
+            ",Moved over,140,x\n",
             rows,
             Cause::UndatedRow,
-            "Carried",
+            "Moved over",
         ),
         (
             rows,
@@ -129,6 +129,55 @@ fn the_advice_leaves_out_exactly_the_odd_row() {
     }
     let shops = "payee,day,amount\nTotal,2030-01-02,5\nTotal Wine,2030-01-03,7\nTotal,,12\n";
     assert_clean(skipping(shops, "Total"), 2);
+}
+
+#[test]
+fn a_pending_payment_stays_although_it_starts_like_a_marker() {
+    let pending = format!("{TABLE},Total Wine,45,x\n");
+    assert_doubt(
+        skipping(&pending, "Total"),
+        Cause::UndatedRow,
+        "if it is not one",
+    );
+    assert_clean(skipping(&pending, ",Total"), 3);
+    let (_, doubts) = read(with_footer(&pending, "Total")).unwrap();
+    assert!(doubts.iter().any(|doubt| doubt.cause == Cause::CutOff));
+}
+
+#[test]
+fn balances_with_a_date_are_found_at_both_ends() {
+    let payments = "2030-01-14,Shop,-12.50\n2030-01-15,Rent,-800\n2030-01-16,Pay,2000.10\n";
+    for (opening, closing) in [
+        ("Opening balance", "Closing balance"),
+        ("Previous balance", "New balance"),
+        ("Brought forward", "Carried forward"),
+        ("Balance b/f", "Balance c/f"),
+    ] {
+        let ends = [(opening, "5000"), (closing, "6187.60")];
+        for [(first, above), (last, below)] in [ends, [ends[1], ends[0]]] {
+            let text = format!(
+                "day,payee,amount\n2030-01-01,{first},{above}\n{payments}2030-01-31,{last},{below}\n"
+            );
+            for label in [first, last] {
+                assert_doubt(files(&[&text]), Cause::TotalsRow, &format!("payee={label}"));
+            }
+            let mut files = with_footer(&text, &format!("payee={last}"));
+            files.options.table.skipped_rows = vec![format!("payee={first}")];
+            assert_clean(files, 3);
+        }
+    }
+    let invoice = "day,payee,amount\n2030-01-01,Deposit,50\n2030-01-09,Balance,450\n";
+    assert_clean(files(&[invoice]), 2);
+}
+
+#[test]
+fn a_payment_with_the_label_of_the_footer_is_not_dropped() {
+    let text = format!("{TABLE}2030-01-05,Total,45,fuel\n2030-01-31,Total,653.35,d\n");
+    assert_doubt(
+        with_footer(&text, "payee=Total"),
+        Cause::SkippedTable,
+        "stdin:6:",
+    );
 }
 
 #[test]

@@ -386,3 +386,34 @@ fn a_sample_gets_its_encoding_percentages_codes_and_rare_keys() {
     let project = project("sample_rare", &events, "", &["note: option<text>"]);
     assert_has(&project.text("pasc.toml"), "rare = \"note\"");
 }
+
+#[test]
+fn a_sample_with_balances_or_subtotals_gives_only_its_payments() {
+    let rows = "14.01.2030;A;-12,50\n15.01.2030;B;-8,00\n";
+    for (name, above, below, footer) in [
+        (
+            "short",
+            "",
+            "\nAlter Kontostand;50,00\nNeuer Kontostand;29,50\n",
+            "Alter",
+        ),
+        ("sums", "", "Subtotal;;-20,50\nTotal;;-20,50\n", "footer"),
+        (
+            "dated",
+            "01.01.2030;Previous balance;50,00\n",
+            "31.01.2030;New balance;29,50\n",
+            "New balance",
+        ),
+    ] {
+        let sample = format!("Datum;Text;Betrag\n{above}{rows}{below}");
+        let project = project(
+            &format!("sample_ends_{name}"),
+            &sample,
+            "",
+            &["betrag: Decimal"],
+        );
+        assert_has(&project.text("pasc.toml"), footer);
+        let read = "datum,text,betrag\n2030-01-14,A,-12.5\n2030-01-15,B,-8\n";
+        assert_eq!(project.must("run --output csv").out, read);
+    }
+}

@@ -138,6 +138,9 @@ fn a_result_has_the_columns_that_its_settings_name() {
     );
     desk.write("a.tsv", "Betrag\twho\tmy note\n");
     desk.fails("run", 2, &["--replace"]);
+    let desk = sums("layouts_notes", "file = 'a.csv'\nno-header = true");
+    desk.write("a.csv", "call,the bank\n");
+    desk.fails("run", 2, &["--replace"]);
 }
 
 #[test]
@@ -168,6 +171,11 @@ fn a_setting_that_cannot_hold_is_refused() {
             "file = 'a.xlsx.gz'\nformat = 'csv'",
             2,
             "does not write `.xlsx`",
+        ),
+        (
+            "file = 'a.csv'\ncolumn = { who = 'amount' }",
+            2,
+            "two columns",
         ),
         ("file = 'a.txt'", 2, "one field"),
         ("file = 'a-{mnth}.csv'", 2, "`month`"),

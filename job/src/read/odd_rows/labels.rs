@@ -7,10 +7,11 @@ use std::sync::LazyLock;
 const TOTALS: &str = "total totals subtotal grandtotal sum summe gesamt gesamtsumme gesamtbetrag gesamtergebnis ergebnis endsumme insgesamt \
     zwischensumme totaal eindtotaal totale totalt totaux summa suma razem celkem összesen toplam yhteensä итого всего 合計 合计 \
     总计 합계 subtotals 小计";
-const BALANCES: &str = "balance saldo solde kontostand anfangssaldo endsaldo schlusssaldo beginsaldo eindsaldo остаток 余额 期初余额 期末余额 残高";
+const BALANCES: &str = "balance saldo solde kontostand anfangssaldo endsaldo schlusssaldo saldovortrag beginsaldo eindsaldo brought carried \
+    остаток 余额 期初余额 期末余额 残高";
 /// Words that leave a label a label.
 const FILLERS: &str = "grand sub net gross all overall general général geral amount transactions opening closing beginning starting ending \
-    initial final previous available brought carried forward as at of on per am au anterior inicial iniziale finale alter \
+    initial final previous available forward b c d f as at of on per am au anterior inicial iniziale finale alter \
     neuer ancien nouveau";
 
 /// The label that each word is by itself.
@@ -40,13 +41,7 @@ pub(crate) enum Label {
 
 impl Label {
     pub(crate) fn of(cell: &str) -> Label {
-        let is_formula = cell.trim_start().starts_with(['=', '@']) && cell.contains('(');
-        // `None` is a word that no label has.
-        let mut sorts = words(head(cell)).map(|word| SORTS.get(&*word).copied());
-        if let Some(label) = sorts.try_fold(Label::None, |most, sort| Some(most.max(sort?)))
-            && label.is_plain()
-            && !is_formula
-        {
+        if let Some(label) = Label::plain(cell) {
             return label;
         }
         let sorts = words(cell).map(|word| SORTS.get(&*word).copied().unwrap_or(Label::None));
@@ -55,6 +50,14 @@ impl Label {
             all if all.iter().any(|sort| sort.is_plain()) => Label::Inside,
             _ => Label::None,
         }
+    }
+
+    fn plain(cell: &str) -> Option<Label> {
+        let is_formula = cell.trim_start().starts_with(['=', '@']) && cell.contains('(');
+        // `None` is a word that no label has.
+        let mut sorts = words(head(cell)).map(|word| SORTS.get(&*word).copied());
+        let label = sorts.try_fold(Label::None, |most, sort| Some(most.max(sort?)));
+        label.filter(|label| label.is_plain() && !is_formula)
     }
 
     /// Whether the cell says nothing else.
@@ -85,7 +88,13 @@ pub(super) fn is_plain(cell: &str) -> bool {
             !bytes[0].is_ascii_alphabetic() || !bytes[..3].is_ascii() || STARTS[start_of(bytes)]
         }
     };
-    may_be_plain && Label::of(cell).is_plain()
+    may_be_plain && Label::plain(cell).is_some()
+}
+
+/// Whether a cell can only be an account's balance. Alone, some words also mean the rest of a price.
+pub(super) fn is_account_balance(cell: &str) -> bool {
+    let word = head(cell).to_lowercase();
+    Label::plain(cell) == Some(Label::Balance) && !["balance", "saldo", "solde"].contains(&&*word)
 }
 
 /// Five bits of a letter are the same in both cases.

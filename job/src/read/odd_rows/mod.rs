@@ -1,4 +1,4 @@
-//! Notices the rows that were read as records, but seem to be none: totals, balances and remarks. `docs/reference/jobs.md` has the rules.
+//! Notices the rows that were read as records, but look like totals, balances or remarks. `docs/reference/files.md` has the rules.
 
 pub(crate) mod labels;
 mod totals;
@@ -12,7 +12,7 @@ use pasc_traces::phrase::{Phrase, setting};
 use pasc_traces::plan::Rules;
 use pasc_traces::records::SummedTerms;
 use pasc_traces::records::fields::Fields;
-use pasc_traces::spelling::{Spelling, Unreadable, brief_start, times};
+use pasc_traces::spelling::{Spelling, Unreadable, brief_start, cited, times};
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 use totals::Totals;
@@ -72,13 +72,13 @@ impl OddRows {
         for total in self.totals.finish(self.rows, leading) {
             let is_certain = total.is_certain;
             let row = all.entry(total.number).or_insert(total);
-            row.cause = Cause::TotalsRow;
-            row.is_certain |= is_certain;
+            if is_certain {
+                (row.cause, row.is_certain) = (Cause::TotalsRow, true);
+            }
         }
         let mut rows = Vec::from_iter(all.into_values());
         for (row, number) in rows.iter_mut().rev().zip((1..=self.rows).rev()) {
-            row.is_footer =
-                row.number == number && row.setting.as_ref().is_some_and(|it| !it.contains('='));
+            row.is_footer = row.number == number && row.setting.is_some();
         }
         rows
     }
@@ -96,10 +96,16 @@ pub(crate) fn doubts(rows: &[OddRow], file: &str) -> Vec<Doubt> {
     let doubt = |(cause, finding)| {
         let row = rows.iter().find(|row| row.cause == cause)?;
         let (line, advice) = (row.line, row.advice());
-        let text = phrase!(
+        let mut text = phrase!(
             "{file}:{line}: this row {finding}, but was read as a record; {}",
             advice
         );
+        // Without this row, its partner at the other end might go unnoticed.
+        let is_other = |it: &&OddRow| it.cause == cause && it.setting != row.setting;
+        if let Some(last) = rows.iter().rfind(is_other).filter(|_| !row.is_footer) {
+            let line = last.line;
+            text += phrase!("\n   = line {line} is such a row too; {}", last.advice());
+        }
         Some(Doubt::new(cause, text))
     };
     causes.into_iter().filter_map(doubt).collect()
@@ -108,6 +114,10 @@ pub(crate) fn doubts(rows: &[OddRow], file: &str) -> Vec<Doubt> {
 impl OddRow {
     fn advice(&self) -> Phrase {
         match &self.setting {
+            Some(text) if !self.is_certain => phrase!(
+                "if it is not one, add {}",
+                setting(if self.is_footer { "footer" } else { "skip-row" }, text)
+            ),
             Some(text) if self.is_footer => phrase!(
                 "to end the table before it, add {}",
                 setting("footer", text)
@@ -121,14 +131,17 @@ impl OddRow {
     }
 }
 
-/// For a row that cannot be read: how to leave it out, if it has a label.
-pub(crate) fn advice_on_malformed(scanned: &Scanned) -> Option<Phrase> {
+/// For a row that cannot be read: how to leave it out, if it has a label, or starts with the word that is at fault.
+pub(crate) fn advice_on_malformed(scanned: &Scanned, reason: &Phrase) -> Option<Phrase> {
     let row = Row::of(scanned, 0);
-    let is_labelled =
-        row.label().is_plain() || row.leading_label() > Label::None && row.dates() == 0;
+    let is_word = !row.first().contains(char::is_numeric)
+        && row.cells.len() > 2
+        && reason.plain().contains(&cited(row.first()));
+    let is_labelled = row.label().is_plain()
+        || (is_word || row.leading_label() > Label::None) && row.dates() == 0;
     let text = row.setting().filter(|_| is_labelled)?;
     Some(phrase!(
-        "this row seems to be no record; to leave it out, add {}",
+        "if this row is not a record, leave it out with {}",
         setting("skip-row", &text)
     ))
 }
@@ -189,10 +202,8 @@ impl<'r> Row<'r> {
         };
         let line = String::from_utf8_lossy(self.scanned.text);
         let first = self.first();
-        let labelled = self
-            .cells
-            .iter()
-            .position(|cell| Label::of(cell) >= Label::AtEdge);
+        let with = |least: Label| self.cells.iter().position(|cell| Label::of(cell) >= least);
+        let labelled = with(Label::AtEdge).or(with(Label::Inside).filter(|_| self.dates() != 0));
         Some(brief_start(&match labelled {
             Some(column) if self.dates() != 0 || self.cells[column] != first => {
                 format!("{}={}", row.names[column], head(&self.cells[column]))

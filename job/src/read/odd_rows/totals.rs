@@ -1,12 +1,13 @@
 //! Notices a line of totals by its *label*, by a *sum* of the numbers above it, or by a *gap*: an empty cell in a column that all other
-//! rows fill. Sums and gaps are cheap to see, so only a row that has one, or that starts with a label, gets a closer look.
+//! rows fill. Sums and gaps are cheap to see, so only a row that has one, or a label, gets a closer look.
 
-use super::labels::{Label, is_plain};
+use super::labels::{Label, is_account_balance, is_plain};
 use super::{MAX_SUSPECTS, OddRow, Row};
 use crate::read::records::Scanned;
 use pasc_traces::doubt::Cause;
 use pasc_traces::plan::Rules;
 use pasc_traces::records::SummedTerms;
+use pasc_traces::records::fields::Fields;
 use pasc_traces::records::members::Raw;
 
 /// How many rows count as near the end.
@@ -16,6 +17,10 @@ const LAST_ROWS: u64 = 5;
 pub(super) struct Totals {
     /// A bit for each column that was empty in an ordinary row.
     empty_columns: u64,
+    /// The columns that may have a label in a row with a date: those with a word in the first row.
+    wordy_columns: Vec<usize>,
+    /// Whether a row was an account's balance. The one at the other end may have a label that is less clear.
+    has_balance: bool,
     /// The first row and its signs, if it has a label.
     top: Option<(OddRow, Signs)>,
     suspects: Vec<Suspect>,
@@ -55,8 +60,12 @@ impl Totals {
             });
             first.is_some_and(is_plain)
         };
+        let has_label = || match &scanned.fields {
+            Fields::Row(row) => self.wordy_columns.iter().any(|it| is_plain(row.cell(*it))),
+            _ => false,
+        };
         let has_sum = terms.exact > 0 || terms.close > 0 || terms.is_near;
-        if empty != 0 || has_sum || number == 1 || starts_with_label() {
+        if empty != 0 || has_sum || number == 1 || starts_with_label() || has_label() {
             self.examine(&Row::of(scanned, number), empty, rules);
         }
     }
@@ -68,8 +77,15 @@ impl Totals {
             leading: row.leading_label(),
             label: row.label(),
             has_key: row.has_id() || row.dates() != 0,
+            is_balance: row.cells.iter().any(|cell| is_account_balance(cell))
+                || self.has_balance && row.label() > Label::None && terms.exact > 1,
             terms,
         };
+        self.has_balance |= signs.is_balance;
+        if row.number == 1 {
+            let is_wordy = |it: &usize| row.cells[*it].starts_with(char::is_alphabetic);
+            self.wordy_columns = (1..row.cells.len()).filter(is_wordy).collect();
+        }
         if row.number == 1 && signs.label > Label::None {
             self.top = Some((row.odd(Cause::TotalsRow, signs.label.is_plain()), signs));
         }
@@ -89,7 +105,8 @@ impl Totals {
         let kept = |it: &Suspect| it.counts(row.number, self.empty_columns);
         self.suspects.retain(kept);
         if self.suspects.len() < MAX_SUSPECTS {
-            let is_certain = signs.label.is_plain() || !signs.has_key && terms.exact > 1;
+            let is_certain =
+                signs.label.is_plain() || signs.is_balance || !signs.has_key && terms.exact > 1;
             let row = row.odd(Cause::TotalsRow, is_certain);
             self.suspects.push(Suspect {
                 row,
@@ -101,18 +118,16 @@ impl Totals {
     }
 
     pub(super) fn finish(&mut self, rows: u64, leading: SummedTerms) -> Vec<OddRow> {
-        let top = self
-            .top
-            .take()
-            .filter(|(_, signs)| signs.is_total_at_top(leading));
+        let top = self.top.take().and_then(|(mut row, signs)| {
+            let is_balance = signs.is_balance || self.has_balance && leading.exact > 1;
+            row.is_certain |= is_balance;
+            (is_balance || signs.is_total_at_top(leading)).then_some(row)
+        });
         let suspects = self
             .suspects
             .drain(..)
             .filter(|it| it.counts(rows, self.empty_columns));
-        top.map(|(row, _)| row)
-            .into_iter()
-            .chain(suspects.map(|it| it.row))
-            .collect()
+        top.into_iter().chain(suspects.map(|it| it.row)).collect()
     }
 }
 
@@ -135,6 +150,7 @@ struct Signs {
     label: Label,
     /// Whether the row has a date or an id.
     has_key: bool,
+    is_balance: bool,
     terms: SummedTerms,
 }
 
@@ -161,12 +177,14 @@ impl Signs {
             leading,
             label,
             has_key,
+            is_balance,
             terms,
         } = *self;
         if has_key {
             // Beside a date or an id, `Total` may be the name of a shop.
             return match label {
                 Label::Total | Label::Balance if self.has_clear_sum() => Place::Anywhere,
+                _ if is_balance => Place::NearEnd,
                 Label::AtEdge if terms.exact < 2 || terms.is_double => Place::Nowhere,
                 Label::AtEdge if terms.has_fraction => Place::Anywhere,
                 Label::AtEdge if terms.is_substantial => Place::Last,

@@ -122,7 +122,10 @@ impl Undated {
         let mut odd = row.odd(cause, is_certain);
         // The first word also fits the next file, and keeps names out of the job file.
         if let Some(text) = odd.setting.as_mut().filter(|it| {
-            !label.is_plain() && !it.contains('=') && it.starts_with(char::is_alphabetic)
+            !label.is_plain()
+                && empty & 1 == 0
+                && !it.contains('=')
+                && it.starts_with(char::is_alphabetic)
         }) {
             text.truncate(text.find(' ').unwrap_or(text.len()));
         }

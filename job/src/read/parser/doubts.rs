@@ -4,7 +4,6 @@ use super::{FinishedFile, Parser, PresentFile, Source};
 use crate::read::odd_rows::{self, OddRow};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
-use pasc_traces::phrase::option;
 
 /// Bounds the memory of a caller that takes no doubts. All other causes arise only a few times in a file.
 const MAX_WAITING_NO_HANDLER: usize = 10;
@@ -55,13 +54,7 @@ impl Parser<'_> {
             self.doubts
                 .extend(odd_rows::doubts(&self.present.odd_rows, name));
             self.doubts.extend(records.doubts_at_end(ends_inside_line));
-            if self.present.tally.lock().is_unexpected_utf8()
-                && Some(records.encoding()) == self.files.options.encoding
-            {
-                let text = phrase!(
-                    "{name} seems to be UTF-8, so {} would garble its letters; remove that setting, or save the file in that encoding or with a byte order mark",
-                    option("encoding")
-                );
+            if let Some(text) = self.wrong_encoding(name, records) {
                 self.doubts
                     .push_back(Doubt::new(Cause::WrongEncoding, text));
             }

@@ -6,6 +6,7 @@ use crate::read::odd_rows::advice_on_malformed;
 use crate::read::records::Malformed;
 use crate::read::stream::Stream;
 use pasc_traces::phrase;
+use pasc_traces::phrase::{Phrase, option};
 use pasc_traces::record::Record;
 use pasc_traces::unusable::{Problem, Unusable, shown};
 use std::path::Path;
@@ -22,12 +23,27 @@ impl Parser<'_> {
         let records = Records::open(name, stream, &self.files.options, Some(&wanted))?;
         let header = records.table().map_or(&[][..], |(_, names)| names);
         let started = self.messages.start_file(rules, header);
-        started.map_err(|why| Unusable::file(format_args!("{name}:{}", records.line()), why))?;
+        let is_ascii = header.iter().all(|name| name.is_ascii());
+        started.map_err(|why| {
+            let garbled = self.wrong_encoding(name, &records).filter(|_| !is_ascii);
+            let why = garbled.map_or(why.clone(), |text| phrase!("{}\n   = {}", why, text));
+            Unusable::file(format_args!("{name}:{}", records.line()), why)
+        })?;
+        let rules = &mut self.rules[0];
         let relative = path.strip_prefix(&self.files.folder).unwrap_or(path);
         let relative = relative.strip_prefix(".").unwrap_or(relative);
         rules.provenance.get_mut().file = shown(relative, "stdin");
         self.doubts.extend(records.doubt_at_start());
         Ok(records)
+    }
+
+    pub(super) fn wrong_encoding(&self, name: &str, records: &Records) -> Option<Phrase> {
+        let is_wrong = self.present.tally.lock().is_unexpected_utf8()
+            && Some(records.encoding()) == self.files.options.encoding;
+        is_wrong.then(|| phrase!(
+            "{name} seems to be UTF-8, so {} would garble its letters; remove that setting, or save the file in that encoding or with a byte order mark",
+            option("encoding")
+        ))
     }
 
     #[inline(never)]
@@ -47,7 +63,7 @@ impl Parser<'_> {
                     Ok(is_input)
                 }
                 Err(reason) => {
-                    advice = advice_on_malformed(found);
+                    advice = advice_on_malformed(found, &reason);
                     Err(Box::new(Malformed {
                         line: found.line,
                         text: found.text.to_vec(),

@@ -216,6 +216,7 @@ impl<'p> Parser<'p> {
         };
         let name = shown(&path, "stdin");
         let tally = Tally::shared(self.files.takes_digests, self.files.options.encoding);
+        self.present.tally = tally.clone();
         let source = self.open_source(&path, &name, tally.clone())?;
         self.present = PresentFile {
             index: self.present.index + usize::from(self.source.is_some()),

@@ -33,6 +33,8 @@ const FIGURES: [&str; 10] = [
 
 pub(super) struct Markers {
     footer: Option<String>,
+    /// The column that the footer's text must be in.
+    footer_column: Option<usize>,
     /// Each text, and the column that it must be in.
     skipped: Vec<(Option<usize>, String)>,
     delimiter: Option<u8>,
@@ -60,24 +62,36 @@ impl Markers {
         options: &TableOptions,
         header: &[String],
     ) -> Result<Option<Markers>, Phrase> {
+        let index_of = |column: &str| {
+            let is_named = |name: &String| name == column || names::alike(name, column);
+            let named = header.iter().position(is_named);
+            named.or(position(column.trim_start_matches(super::table::NUMBERED)))
+        };
         let mut skipped = Vec::new();
         for marker in &options.skipped_rows {
             let Some((column, text)) = marker.split_once('=') else {
                 skipped.push((None, marker.clone()));
                 continue;
             };
-            let named = header
-                .iter()
-                .position(|name| name == column || names::alike(name, column));
-            let index = named.or(position(column.trim_start_matches(super::table::NUMBERED)));
-            let column = cited(column);
-            let index = index
-                .ok_or_else(|| phrase!("there is no column {column} for {}", option("skip-row")))?;
+            let index = index_of(column).ok_or_else(|| {
+                let column = cited(column);
+                phrase!("there is no column {column} for {}", option("skip-row"))
+            })?;
             skipped.push((Some(index), text.to_owned()));
         }
+        // A line can also start with a text such as `Total = 5`.
+        let footer = options.footer.as_deref();
+        let in_column = footer.and_then(|footer| {
+            let (column, text) = footer.split_once('=')?;
+            Some((index_of(column)?, text))
+        });
         Ok(
             (options.footer.is_some() || !skipped.is_empty()).then(|| Markers {
-                footer: options.footer.clone(),
+                footer: in_column
+                    .map(|(_, text)| text)
+                    .or(footer)
+                    .map(str::to_owned),
+                footer_column: in_column.map(|(column, _)| column),
                 skipped,
                 delimiter,
                 cells: Cells::new(delimiter, options),
@@ -111,12 +125,12 @@ impl Markers {
     #[inline]
     pub(super) fn skips(&mut self, row: &Cells) -> bool {
         let is_marked = self.skipped.iter().any(|(column, text)| match column {
-            Some(column) => row.get(*column).starts_with(text) && is_whole(row.get(*column), text),
+            Some(column) => is_labelled(row.get(*column), text),
             None if row.row() == text => true,
             None => {
                 self.starts_with(row.row(), text)
                     && !row.iter().any(is_date)
-                    && (is_whole(first_value(row), text) || !self.fits(row))
+                    && (is_whole(first_value(row), text) || !self.resembles_record(row, text))
             }
         });
         self.skipped_rows += u64::from(is_marked);
@@ -129,7 +143,10 @@ impl Markers {
         let starts_so = self
             .footer
             .as_ref()
-            .is_some_and(|text| self.starts_with(line, text));
+            .is_some_and(|text| match self.footer_column {
+                Some(_) => line.contains(text),
+                None => self.starts_with(line, text),
+            });
         (starts_so || self.footer_lines > 0)
             && self.take_footer_line(line, number, header, starts_so)
     }
@@ -144,12 +161,19 @@ impl Markers {
     ) -> bool {
         let is_split = self.cells.split_alone(line);
         let text = self.footer.as_deref().unwrap_or_default();
-        let is_footer = starts_so && is_whole(first_value(&self.cells), text);
+        let is_footer = starts_so
+            && match self.footer_column {
+                Some(column) => is_split && is_labelled(self.cells.get(column), text),
+                None => is_whole(first_value(&self.cells), text),
+            };
         if self.footer_lines > 0 {
             self.check_remark(number, is_footer || header == Some(line), is_split);
+        } else if self.footer_column.is_some() && !is_footer {
+            return false;
         } else if is_split
             && !is_footer
-            && (self.fits(&self.cells) || self.is_wide() && self.cells.iter().any(is_date))
+            && (self.resembles_record(&self.cells, text)
+                || self.is_wide() && self.cells.iter().any(is_date))
         {
             self.lookalike = Some(number);
             return false;
@@ -179,6 +203,18 @@ impl Markers {
         row.iter().len() >= self.columns.len()
             && columns
                 .all(|(kinds, kind)| kinds.contains(&kind) || self.rows == 0 && kind != Kind::Empty)
+    }
+
+    /// A payment that is still pending lacks only the date at its start. A marker that starts with the delimiter takes such a row too.
+    fn resembles_record(&self, row: &Cells, marker: &str) -> bool {
+        let mut rest = self.columns.iter().zip(row.iter().map(kind)).skip(1);
+        self.fits(row)
+            || row.get(0).is_empty()
+                && !row.row().starts_with(marker)
+                && row.iter().len() >= self.columns.len().max(3)
+                && rest.all(|(kinds, kind)| {
+                    kinds.contains(&kind) || self.rows == 0 && kind != Kind::Empty
+                })
     }
 
     /// Whether the last line has the cells of a row, and fills more than half of them.
@@ -239,6 +275,10 @@ impl Markers {
 
 fn first_value(row: &Cells) -> &str {
     row.iter().find(|cell| !cell.is_empty()).unwrap_or_default()
+}
+
+fn is_labelled(cell: &str, marker: &str) -> bool {
+    cell.starts_with(marker) && is_whole(cell, marker)
 }
 
 /// Whether a marker is a cell's whole label, or goes on beyond the cell.

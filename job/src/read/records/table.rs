@@ -489,7 +489,7 @@ impl Table {
             ),
             ("skipped", self.empty_rows, "empty row", ""),
             ("skipped", self.repeated_headers, "repeated header", ""),
-            ("skipped", skipped_rows, "marked row", ""),
+            ("skipped", skipped_rows, "row", " with a label"),
             ("skipped", footer_lines, "line", " below the table"),
         ];
         for (verb, count, noun, rest) in counts.into_iter().filter(|(_, count, ..)| *count > 0) {

@@ -188,11 +188,19 @@ fn copy(records: &Records, options: &Options, first: &[String]) -> (String, Stri
         text.extend(first.iter().flat_map(|line| [line, "\n"]));
         return ("trace.txt".to_owned(), text);
     }
-    if let Some((layout, _)) = records.table() {
+    if let Some((layout, names)) = records.table() {
+        let delimiter = char::from(layout.delimiter.unwrap_or(b',')).to_string();
+        let footer = options.table.footer.as_ref().map(|footer| {
+            let in_column = footer.split_once('=').and_then(|(column, label)| {
+                let index = names.iter().position(|name| alike(name, column))?;
+                Some(delimiter.repeat(index) + label)
+            });
+            in_column.unwrap_or(footer.clone())
+        });
         let lines = records
             .header()
             .into_iter()
-            .chain(first.iter().map(String::as_str));
+            .chain(first.iter().chain(&footer).map(String::as_str));
         text.extend(lines.flat_map(|line| [line, "\n"]));
         let name = if layout.delimiter == Some(b'\t') {
             "trace.tsv"

@@ -91,9 +91,11 @@ impl Request<'_> {
         args.skip_row.extend(std::mem::take(&mut contents.headings));
         if let Some(remarks) = contents.remarks.take() {
             args.footer = Some(remarks.footer);
-            if self.read(&args)?.records != contents.records {
+            let without = self.read(&args)?;
+            if without.records != contents.records {
                 return Err(skippable(remarks.problem, None));
             }
+            contents.trace = without.trace;
         }
         let mut sample = self.fit(&contents, &args)?;
         if !sample.odd_rows.is_empty() {
@@ -110,7 +112,7 @@ impl Request<'_> {
         Contents::read(self.path, &args.options()?, self.skips_malformed)
     }
 
-    /// `None` unless these rows are certainly no records, and settings can leave out exactly them. Their values then decide no type.
+    /// `None` unless these rows are certainly not records, and settings can leave out exactly them. Their values then decide no type.
     fn without_odd_rows(
         &self,
         whole: &Sample,
@@ -122,7 +124,7 @@ impl Request<'_> {
             let mut args = args.clone();
             for row in odd {
                 let text = row.setting.clone().filter(|_| row.is_certain)?;
-                if row.is_footer && takes_footer {
+                if row.is_footer && takes_footer && !args.skip_row.contains(&text) {
                     args.footer = Some(text);
                     break;
                 } else if !args.skip_row.contains(&text) {
@@ -259,7 +261,7 @@ impl Sample {
         }
         if let Some(text) = self.odd_rows.iter().find_map(|row| row.setting.as_ref()) {
             let option = pasc_traces::phrase::setting("skip-row", text);
-            self.notes.push(format!("note: rows that may be no records have had a say in the types; if they are none, delete the project and create it again with {option}"));
+            self.notes.push(format!("note: some rows may not be records, but the types were chosen to fit them too; to leave them out, delete the project and create it again with {option}"));
         }
         if let (None, Some(order)) = (given.order, args.order) {
             let finding = match order {

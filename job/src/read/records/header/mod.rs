@@ -185,9 +185,13 @@ fn by_shapes(trials: &[Trial], is_fixed: bool) -> Option<Layout> {
     let tables = trials
         .iter()
         .filter_map(|trial| Some((trial, trial.table(is_fixed)?)));
-    let Some((trial, (start, _))) =
-        tables.max_by_key(|(trial, (start, count))| (trial.rows[*start].named, *count))
-    else {
+    // Decimal commas split as many lines as the real delimiter does, but leave no header.
+    let score = |(trial, (start, count)): &(&Trial, (usize, usize))| {
+        let values = |row: usize| trial.rows.get(row).map_or(0, |row| row.count(Kind::Value));
+        let weight = 1 + usize::from(values(*start) == 0 && values(start + 1) > 0);
+        (trial.rows[*start].named, weight * count)
+    };
+    let Some((trial, (start, _))) = tables.max_by_key(score) else {
         let trial = trials
             .iter()
             .filter(|trial| !trial.rows.is_empty())

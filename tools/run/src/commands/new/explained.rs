@@ -14,7 +14,7 @@ const COMMENTS: [(&str, &str); 17] = [
         "footer =",
         "the table ends before this line, which each file must have",
     ),
-    ("skip-row =", "the labels of rows that are no records"),
+    ("skip-row =", "the labels of rows that are not records"),
     ("encoding =", "of every file that has no byte order mark"),
     ("percent =", "`19%` is 0.19"),
     ("rare =", "keys that a file may lack"),
