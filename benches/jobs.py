@@ -1,8 +1,9 @@
 #!/usr/bin/env python3
 """Tries jobs under faults and at large sizes, and checks their results.
 
-`faults` runs `pasc inject --level run` on a job that sorts and writes two files, and on one that continues from a state.
-`sizes` prints the processor time and the peak memory of jobs with many keys or many known files.
+`faults` runs `pasc inject --level run` on a job that sorts and writes two files, on one that continues from a state,
+and on one that skips an overlap.
+`sizes` prints the processor time and the peak memory of jobs with many keys, known records or known files.
 `cores` prints the elapsed time of two jobs on one core and with `--two-cores`; it needs an idle machine.
 """
 
@@ -68,9 +69,25 @@ def daily(parent: Path) -> Path:
     return folder
 
 
-def faults(parent: Path, further: list[str]) -> int:
+def overlap(parent: Path) -> Path:
+    """The new files repeat records of the state and of each other, and a few rows are equal."""
+    folder = counter(parent / "overlap", REPORT, 'state = "books.state"\noverlap = "skip"')
+    pasc(folder, "build", "main.pasc")
+    job = folder / "pasc.toml"
+    job.write_text(job.read_text().replace("main.pasc", "main.pascb"))
+    for name, first in enumerate([0, 500, 1000]):
+        rows = [f"{row % 50},{row // 2}\n" * (1 + row % 7 // 6) for row in range(first, first + 1000)]
+        (folder / f"in/{name}.csv").write_text("key,note\n" + "".join(rows))
+        if first == 0:
+            pasc(folder, "run", "--new-state")
+    return folder
+
+
+def faults(parent: Path, job: str | None, further: list[str]) -> int:
     worst = 0
-    for make in (billing, daily):
+    for make in (billing, daily, overlap):
+        if job not in (None, make.__name__):
+            continue
         print(f"== {make.__name__}", flush=True)
         worst = max(worst, subprocess.run([PASC, "inject", "--level", "run", *further], cwd=make(parent), check=False).returncode)
     return worst
@@ -83,7 +100,7 @@ def measure(title: str, folder: Path, last_line: str, *options: str) -> None:
         sys.exit(f"error: {title}: the job has failed, or its result is wrong")
     state = folder / "books.state"
     size = f", state {state.stat().st_size / 1e6:,.0f} MB" if state.exists() else ""
-    print(f"{title}: {usage.ru_utime + usage.ru_stime:.1f} s, {usage.ru_maxrss * 1024 / 1e6:,.0f} MB{size}", flush=True)
+    print(f"{title}: {usage.ru_utime + usage.ru_stime:.2f} s, {usage.ru_maxrss * 1024 / 1e6:,.0f} MB{size}", flush=True)
 
 
 def counter(folder: Path, report: str, settings: str) -> Path:
@@ -99,6 +116,12 @@ def write_keys(file: Path, keys: range) -> None:
         out.writelines(f"{key}\n" for key in keys)
 
 
+def write_notes(file: Path, rows: range) -> None:
+    with open(file, "w") as out:
+        out.write("key,note\n")
+        out.writelines(f"{row % 10},row {row}\n" for row in rows)
+
+
 def sizes(parent: Path) -> int:
     for keys in (100_000, 1_000_000):
         folder = counter(parent / f"report{keys}", REPORT, "")
@@ -109,15 +132,27 @@ def sizes(parent: Path) -> int:
         write_keys(folder / "in/1.csv", range(keys))
         measure(f"a new state with {keys:,} keys", folder, f"{keys},{keys}", "--new-state")
         (folder / "in/1.csv").unlink()
-        write_keys(folder / "in/2.csv", range(10))
-        measure("  ten more rows", folder, f"{keys},{keys + 10}")
+        write_keys(folder / "in/2.csv", range(-10, 0))
+        measure("  ten more rows", folder, f"{keys + 10},{keys + 10}")
+    for records in (1_000_000, 10_000_000):
+        folder = counter(parent / f"known{records}", SUMMARY, 'state = "books.state"\noverlap = "skip"')
+        write_notes(folder / "in/1.csv", range(records))
+        measure(f"a new state with {records:,} records", folder, f"10,{records}", "--new-state")
+        (folder / "in/1.csv").unlink()
+        write_notes(folder / "in/2.csv", range(records - 5000, records + 5000))
+        measure("  10,000 rows, of which half are known", folder, f"10,{records + 5000}")
+    for files in (1, 10):
+        folder, rows = counter(parent / f"split{files}", SUMMARY, ""), 1_000_000 // files
+        for number in range(files):
+            write_notes(folder / f"in/{number}.csv", range(number * rows, (number + 1) * rows))
+        measure(f"a million rows in {files} files, without a state", folder, "10,1000000")
     for files in (1_000, 10_000):
         folder = counter(parent / f"files{files}", SUMMARY, 'state = "books.state"')
         for number in range(files):
             write_keys(folder / f"in/{number}.csv", range(number, number + 1))
         measure(f"{files:,} new files", folder, f"{files},{files}", "--new-state")
-        write_keys(folder / "in/last.csv", range(10))
-        measure("  one more file", folder, f"{files},{files + 10}")
+        write_keys(folder / "in/last.csv", range(-10, 0))
+        measure("  one more file", folder, f"{files + 10},{files + 10}")
     return 0
 
 
@@ -141,10 +176,11 @@ def elapsed(folder: Path, *options: str) -> float:
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, epilog="Further options go to `pasc inject`, such as `--samples 10000`.")
     parser.add_argument("part", choices=["faults", "sizes", "cores"])
+    parser.add_argument("--job", choices=["billing", "daily", "overlap"], help="with `faults`: only this one")
     args, further = parser.parse_known_args()
     with tempfile.TemporaryDirectory() as name:
         if args.part == "faults":
-            return faults(Path(name), further)
+            return faults(Path(name), args.job, further)
         return sizes(Path(name)) if args.part == "sizes" else cores(Path(name))
 
 

@@ -24,8 +24,11 @@ enum Reach {
 fn reach(cause: Cause) -> Reach {
     use Cause::*;
     match cause {
-        Failed | Refused | Malformed | NoHandler | Late | CaughtLimit => Reach::Line,
+        Failed | Refused | Malformed | NoHandler | Late | CaughtLimit | Overlap | ChangedRecord => {
+            Reach::Line
+        }
         Undelivered | MissingFile | NothingNew | NoTime | PendingTimer | InvalidDate
+        | UnlearnedFile | DroppedParameter | ChangedProgram | DroppedEntries | QuietInput
         | BrokenInvariant | UncheckedInvariant => Reach::Run,
         _ => Reach::File,
     }
@@ -52,6 +55,12 @@ impl Allowance {
         let (name, place) = text
             .split_once(':')
             .map_or((text, None), |(name, place)| (name, Some(place)));
+        // Job files of format 1 can have this name.
+        let name = if name == "grown-file" {
+            Cause::CopiedFile.name()
+        } else {
+            name
+        };
         let names = || Cause::ALL.iter().map(|cause| cause.name());
         let Some(&cause) = Cause::ALL.iter().find(|cause| cause.name() == name) else {
             let known = Vec::from_iter(names()).join(", ");

@@ -25,6 +25,8 @@ pub struct Job {
     pub outputs: Vec<Output>,
     /// The file that carries the state from one run to the next.
     pub state: Option<PathBuf>,
+    /// The parameters that only the command line sets.
+    pub(crate) passed_params: Vec<String>,
 }
 
 /// Files that are read in the same way.
@@ -32,8 +34,11 @@ pub struct Job {
 pub struct Input {
     /// The line of its table in the job file.
     pub(crate) line: Option<usize>,
-    /// At least one.
+    pub(crate) name: String,
+    /// At least one, unless the job has a state.
     pub files: Vec<PathBuf>,
+    /// The names and patterns that have given these files, each with their number.
+    pub(crate) patterns: Vec<(String, usize)>,
     /// The files that its patterns would match but for the case of their letters.
     pub(crate) near_misses: Vec<PathBuf>,
     pub args: FileArgs,
@@ -53,6 +58,7 @@ pub struct Output {
     pub args: PrintArgs,
     pub(crate) table: TableArgs,
     pub(crate) is_gzipped: bool,
+    pub(crate) is_replaceable: bool,
 }
 
 impl Job {
@@ -63,13 +69,16 @@ impl Job {
             program,
             inputs: vec![Input {
                 line: None,
+                name: String::new(),
                 files,
+                patterns: Vec::new(),
                 near_misses: Vec::new(),
                 args: args.recorded.files.clone(),
                 history: HistoryArgs::default(),
             }],
             outputs: Vec::new(),
             state: None,
+            passed_params: Vec::new(),
             args,
         }
     }

@@ -15,6 +15,7 @@ pub mod doubts;
 pub mod feed;
 pub mod file;
 mod formulas;
+pub mod identity;
 pub mod job;
 pub mod limits;
 pub mod machine;

@@ -10,6 +10,8 @@ use crate::options::schedule::TimersBy;
 use crate::printer::{Printer, Printing};
 use crate::read::find_message;
 pub use crate::result_file::ResultFile;
+use crate::resume::handlers::kinds_of;
+use crate::schedule::clock;
 use crate::state::Carried;
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
@@ -180,17 +182,17 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
     if job.files().filter(|file| file.as_os_str() == "-").count() > 1 {
         return Err(Failed::usage("stdin can be read only once"));
     }
-    let sources = job.inputs.iter().map(|input| {
-        Ok(Source {
-            files: input.files.clone(),
-            options: input
-                .args
-                .options_for(programs)
-                .map_err(|failed| failed.in_table(input.line))?,
-            order: input.args.order,
-        })
-    });
     let folder = job.file.as_deref().and_then(Path::parent);
+    let folder = folder.unwrap_or(Path::new(""));
+    let sources = job.inputs.iter().map(|input| {
+        let source = Source::new(input.files.clone(), &input.args, programs, folder);
+        let mut source = source.map_err(|failed| failed.in_table(input.line))?;
+        source.identity.input.clone_from(&input.name);
+        source.identity.reuses_name = input.history.reuses_name;
+        source.identity.is_table = input.history.repeats && job.state.is_some();
+        refuse_timed_table(&source, programs[0]).map_err(|failed| failed.in_table(input.line))?;
+        Ok(source)
+    });
     let used = BTreeSet::from_iter(job.files().chain(job.outputs.iter().map(|it| &it.file)));
     let near_misses = job.inputs.iter().flat_map(|input| &input.near_misses);
     let doubts = near_misses.filter(|file| !used.contains(file)).map(|file| {
@@ -203,9 +205,21 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
     Ok(Reading {
         doubts: doubts.collect(),
         sources: sources.collect::<Result<_, Failed>>()?,
-        folder: folder.map(Path::to_owned).unwrap_or_default(),
+        folder: folder.to_owned(),
+        skips_copies: Policy::of(job).allows_somewhere(Cause::CopiedFile),
         ..Reading::default()
     })
+}
+
+/// The rows of a repeated table run at the job's time, because that cannot go back to their own.
+fn refuse_timed_table(source: &Source, program: &Program) -> Result<(), Failed> {
+    let reads_now =
+        || (clock::readers(program).iter()).any(|it| kinds_of(program, source).contains(it));
+    if source.identity.is_table && !source.options.time_fields.is_empty() && reads_now() {
+        let text = "this table `repeats`, so `now` is not the time of its row; let its handler read that time from a field";
+        return Err(Failed::usage(text).about("time-field", ""));
+    }
+    Ok(())
 }
 
 fn advance_us(text: &str) -> Result<u64, Failed> {

@@ -69,7 +69,7 @@ impl<'a> Replay<'a> {
             match self.schedule.next_action().map_err(Halt::Other)? {
                 Action::Run { process, .. } => return Ok(Some(process as usize)),
                 Action::Doubt(doubt) if self.tally.add(doubt.cause) => self.doubts.push(*doubt),
-                Action::Doubt(_) | Action::Nothing => {}
+                Action::Doubt(_) | Action::Try(_) | Action::Nothing => {}
                 Action::Stop(problem) => return Err(Halt::Trace(*problem)),
                 Action::End => return Ok(None),
             }

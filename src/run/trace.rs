@@ -163,26 +163,20 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
             )
         }
         TraceCommand::Convert(args) => with_program(&args.program, &args.own, |whose| {
-            let source = Source {
-                files: [&args.input]
-                    .into_iter()
-                    .chain(&args.trace)
-                    .cloned()
-                    .collect(),
-                options: args.files.options_for(&[whose.program])?,
-                order: args.files.order,
-            };
+            let files = [&args.input].into_iter().chain(&args.trace).cloned();
+            let policy = Policy::allowing(&args.doubts);
             let reading = Reading {
-                sources: vec![source],
+                sources: vec![Source::new(
+                    files.collect(),
+                    &args.files,
+                    &[whose.program],
+                    "".as_ref(),
+                )?],
+                skips_copies: policy.allows_somewhere(pasc_traces::doubt::Cause::CopiedFile),
                 ..Reading::default()
             };
             pasc_job::code_check::start();
-            convert(
-                whose,
-                &reading,
-                &args.output,
-                &Policy::allowing(&args.doubts),
-            )
+            convert(whose, &reading, &args.output, &policy)
         }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {
             compare(whose, &args.expected, &args.got)

@@ -105,7 +105,12 @@ impl<'a> Records<'a> {
     }
 
     fn step(&mut self, side: usize) -> Result<Step, Problem> {
-        match (self.feeds[side].step()?, &mut self.ordinals[side]) {
+        let feed = &mut self.feeds[side];
+        match (feed.step()?, &mut self.ordinals[side]) {
+            (Step::Record(process, record), _) if feed.last.repeated.is_some() => {
+                feed.doubts.extend(feed.overlap(process, &record));
+                Ok(Step::Skipped)
+            }
             (Step::Record(process, record), Some(next)) => {
                 *next += 1;
                 Ok(Step::Record(process, record.renumbered(*next - 1)))

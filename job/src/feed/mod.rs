@@ -4,6 +4,7 @@
 //! record and opens at most one file, so that two feeds can take turns on the same bytes.
 
 mod checked;
+mod known;
 mod rows;
 mod way_in;
 
@@ -12,15 +13,22 @@ pub use checked::{Records, skippable};
 pub(crate) use way_in::for_both_sides;
 pub use way_in::way_in;
 
-use crate::options::files::Order;
+use crate::identity::entries::Earlier;
+use crate::identity::ledger::Ledger;
+use crate::identity::shapes::Shapes;
+use crate::identity::{Identity, Known};
+use crate::options::files::{FileArgs, Order};
 use crate::read::intake::Opener;
 use crate::read::{Files, FinishedFile, Form, Parser, Remarks, Step};
+use pasc_console::exit::Failed;
 use pasc_traces::doubt::Doubt;
 use pasc_traces::options::Options;
 use pasc_traces::{Problem, Record, Unusable, Whose, shown};
+use pasc_vm::Program;
 use rows::Rows;
 use std::collections::{BTreeMap, VecDeque};
 use std::io::Cursor;
+use std::num::NonZeroU32;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -36,8 +44,10 @@ pub struct Reading {
     pub doubts: Vec<Doubt>,
     /// The bytes of the pipes that have been read ahead.
     pub pipes: BTreeMap<PathBuf, Arc<[u8]>>,
-    /// Whether even a single file is hashed.
-    pub takes_digests: bool,
+    /// Set if the run continues from the state of a job.
+    pub known: Option<Known>,
+    /// Whether the records of a copied file may be left out, so that each file must be examined in advance.
+    pub skips_copies: bool,
 }
 
 #[derive(Clone)]
@@ -46,6 +56,7 @@ pub struct Source {
     pub files: Vec<PathBuf>,
     pub options: Options,
     pub order: Option<Order>,
+    pub(crate) identity: Identity,
 }
 
 impl Reading {
@@ -55,6 +66,7 @@ impl Reading {
                 files: vec![trace.to_owned()],
                 options: Options::default(),
                 order: None,
+                identity: Identity::default(),
             }],
             ..Reading::default()
         }
@@ -97,11 +109,26 @@ impl Reading {
 }
 
 impl Source {
+    /// `folder` is that of the job file.
+    pub fn new(
+        files: Vec<PathBuf>,
+        args: &FileArgs,
+        programs: &[&Program],
+        folder: &Path,
+    ) -> Result<Source, Failed> {
+        Ok(Source {
+            files,
+            options: args.options_for(programs)?,
+            order: args.order,
+            identity: Identity::new(args, folder),
+        })
+    }
+
     fn has_times(&self) -> bool {
         !self.options.is_foreign() || !self.options.time_fields.is_empty()
     }
 
-    fn is_merged(&self) -> bool {
+    pub(crate) fn is_merged(&self) -> bool {
         self.order.is_some() && self.has_times()
     }
 }
@@ -118,6 +145,8 @@ pub(crate) struct Position {
     pub(crate) has_time: bool,
     /// Whether its time is a date, rather than the time since some start. `None` if the trace does not say.
     pub(crate) is_date: Option<bool>,
+    /// If an equal record has counted: its number among such records, from 1.
+    pub(crate) repeated: Option<NonZeroU32>,
 }
 
 struct Stage {
@@ -140,6 +169,12 @@ pub struct Feed<'a> {
     look_ahead: Option<usize>,
     /// The time for a record that has none.
     clock: u64,
+    /// For the records that a state remembers, and for those of repeated tables.
+    ledgers: [Ledger<'a>; 2],
+    /// The places of each record that is equal to an earlier one, after those of that one.
+    repeated: Vec<[Earlier; 2]>,
+    /// `None` without a state.
+    pub(crate) shapes: Option<Shapes>,
     pub(crate) last: Position,
     pub(crate) doubts: VecDeque<Doubt>,
 }
@@ -165,7 +200,7 @@ impl<'a> Feed<'a> {
         if !sources[0].has_times()
             || sources
                 .iter()
-                .any(|source| source.options.malformed_as.is_some())
+                .any(|source| source.options.malformed_as.is_some() || source.identity.is_table)
         {
             feed.look_ahead = feed.stage_with_times(0);
         }
@@ -227,6 +262,9 @@ impl<'a> Feed<'a> {
             given: None,
             look_ahead: None,
             clock: 0,
+            ledgers: [reading.known.as_ref(), None].map(|known| Ledger::new(reading, known)),
+            repeated: Vec::new(),
+            shapes: reading.known.as_ref().map(|known| known.shapes.clone()),
             last: Position::default(),
             doubts: reading.doubts.clone().into(),
         }
@@ -245,7 +283,8 @@ impl<'a> Feed<'a> {
             return Ok(());
         }
         let files = Files {
-            takes_digests: self.reading.takes_digests,
+            takes_digests: self.reading.known.is_some() && !source.identity.is_table,
+            identifies: self.reading.compares(index),
             open: self.open.clone(),
             folder: self.reading.folder.clone(),
             ..Files::new(source.files.clone(), source.options.clone())
@@ -285,8 +324,9 @@ impl<'a> Feed<'a> {
         if let Step::Record(..) = step
             && self.last.is_intact
         {
-            self.clock = self.clock.max(record.time);
-            if !self.last.has_time && record.time != self.clock {
+            if self.last.has_time && self.last.repeated.is_none() {
+                self.clock = self.clock.max(record.time);
+            } else if record.time != self.clock {
                 record.time = self.clock;
                 record.crc = record.matching_crc();
             }
@@ -296,7 +336,8 @@ impl<'a> Feed<'a> {
 
     #[cold]
     fn find_first_time(&mut self, index: usize, record: &mut Record) -> Result<(), Problem> {
-        let has_time = self.load(index, record)? && self.last.has_time;
+        let has_time =
+            self.load(index, record)? && self.last.has_time && self.last.repeated.is_none();
         let stage = &self.stages[index];
         if stage.unread.is_empty() || has_time && !stage.is_sorted {
             self.look_ahead = None;
@@ -341,16 +382,21 @@ impl<'a> Feed<'a> {
         match &step {
             Ok(Step::Record(process, ())) => {
                 self.last.is_intact = parser.is_intact(record);
+                let source = &self.reading.sources[index];
                 self.last.has_time =
-                    self.reading.sources[index].has_times() && !parser.is_malformed();
+                    source.has_times() && !source.identity.is_table && !parser.is_malformed();
                 self.last.is_date = parser.has_date(*process);
+                self.last.repeated = None;
+                if parser.digester().is_some() && !self.admit(*process, record)? {
+                    return Ok(Step::Skipped);
+                }
             }
             Ok(Step::End) => {
-                self.end_file(stage, file);
+                self.end_file(stage, file)?;
                 self.end_source(stage);
                 return Ok(Step::Skipped);
             }
-            _ if parser.file_index() != file => self.end_file(stage, file),
+            _ if parser.file_index() != file => self.end_file(stage, file)?,
             _ => {}
         }
         step
@@ -366,13 +412,15 @@ impl<'a> Feed<'a> {
     }
 
     #[cold]
-    fn end_file(&mut self, stage: usize, file: usize) {
+    fn end_file(&mut self, stage: usize, file: usize) -> Result<(), Problem> {
+        self.compare_file(self.stages[stage].unread.start, file)?;
         let stage = &mut self.stages[stage];
         let source = &self.reading.sources[stage.unread.start];
         if let Some(order) = source.order {
             let name = shown(&source.files[file], "stdin");
             self.doubts.extend(stage.rows.end_file(&name, order));
         }
+        Ok(())
     }
 
     /// The input of the last record.
@@ -415,6 +463,8 @@ impl<'a> Feed<'a> {
             all.unhandled += remarks.unhandled;
             all.defaults += remarks.defaults;
         }
+        all.lines
+            .extend(self.ledgers.iter().filter_map(Ledger::note));
         all
     }
 }

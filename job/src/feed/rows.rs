@@ -79,7 +79,10 @@ impl Rows {
 
     /// The time of the first row that has one.
     pub(super) fn first_time(&self) -> Option<u64> {
-        let first = self.rows.iter().find(|row| row.position.has_time)?;
+        let first = self
+            .rows
+            .iter()
+            .find(|row| row.position.has_time && row.position.repeated.is_none())?;
         Some(first.time)
     }
 

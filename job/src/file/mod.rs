@@ -11,6 +11,7 @@ pub mod patterns;
 
 pub use beside::with_settings_of_job;
 
+use crate::identity::explain::some_of;
 use crate::job::{Input, Job, previous};
 use crate::options::files::FileArgs;
 use crate::options::printing::OutputArgs;
@@ -109,6 +110,13 @@ impl JobFile {
         let top = &self.entries[..];
         let of_test = test.map_or(&[][..], |test| &test.entries);
         let given = &changes.options;
+        let passed = given
+            .recorded
+            .program
+            .clone()
+            .without(&self.program_args())
+            .param;
+        let passed = passed.iter();
         let mut job = Job {
             file: Some(self.path.clone()),
             program: Some(self.program.clone()),
@@ -116,11 +124,14 @@ impl JobFile {
             inputs: Vec::new(),
             outputs: Vec::new(),
             state: None,
+            passed_params: Vec::from_iter(passed.map(|(name, _)| name.clone())),
         };
         for (table, matches) in self.inputs.iter().zip(self.files(test, changes)?) {
             job.inputs.push(Input {
                 line: Some(table.line),
+                name: table.name.clone(),
                 files: matches.files,
+                patterns: matches.patterns,
                 near_misses: matches.near_misses,
                 args: layered::<FileArgs>([top, &table.entries, of_test])
                     .under(&given.recorded.files),
@@ -163,19 +174,30 @@ impl JobFile {
         let mut all = vec![Matches::default(); self.inputs.len()];
         for (name, file) in &changes.files {
             let found = match file.to_str() {
-                Some(pattern) => patterns::expand(Path::new(""), pattern),
+                Some(pattern) => {
+                    patterns::expand(Path::new(""), pattern).and_then(Matches::at_least_one)
+                }
                 None => Ok(Matches::of(file.clone())),
             };
             let index = self.input_index(name.as_deref()).map_err(Failed::usage)?;
             all[index].extend(found.map_err(|error| Failed::read(file.display(), &error))?);
         }
+        // A shell may have turned one pattern into many names.
+        for matches in &mut all {
+            let names = Vec::from_iter(matches.patterns.drain(..).map(|(name, _)| name));
+            let joined = some_of(&names).map(|names| (names, matches.files.len()));
+            matches.patterns.extend(joined);
+        }
         for (name, files) in test.into_iter().flat_map(|test| &test.inputs) {
             let index = self.input_index(name.as_deref());
-            all[index.map_err(|why| at(&self.path, files.line, why))?] = self.expand(files)?;
+            all[index.map_err(|why| at(&self.path, files.line, why))?] =
+                self.expand(files, false)?;
         }
         for (input, matches) in self.inputs.iter().zip(&mut all) {
             if matches.files.is_empty() {
-                *matches = self.expand(&input.files)?;
+                let repeats = layered::<HistoryArgs>([&input.entries[..]]).repeats;
+                let may_be_quiet = self.state.is_some() && test.is_none() && !repeats;
+                *matches = self.expand(&input.files, may_be_quiet)?;
             }
             if test.is_some() && matches.files.contains(&"-".into()) {
                 let problem = "a test cannot read stdin; give it a file for this input";
@@ -201,12 +223,16 @@ impl JobFile {
         }
     }
 
-    fn expand(&self, files: &Files) -> Result<Matches, Failed> {
+    fn expand(&self, files: &Files, may_be_quiet: bool) -> Result<Matches, Failed> {
         let mut all = Matches::default();
         for name in &files.names {
             let failed =
                 |error| unreadable(&self.path, files.line, &self.folder().join(name), &error);
-            all.extend(patterns::expand(self.folder(), name).map_err(failed)?);
+            let mut found = patterns::expand(self.folder(), name);
+            if !may_be_quiet {
+                found = found.and_then(Matches::at_least_one);
+            }
+            all.extend(found.map_err(failed)?);
         }
         Ok(all)
     }

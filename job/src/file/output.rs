@@ -92,6 +92,7 @@ impl JobFile {
             args: args.print,
             table: args.table,
             is_gzipped,
+            is_replaceable: args.replaceable,
             lacking: lacking(&table.files.names[0], job),
         })
     }

@@ -27,11 +27,14 @@ pub(super) struct Matches {
     pub(super) files: Vec<PathBuf>,
     /// The files that would match but for the case of their letters.
     pub(super) near_misses: Vec<PathBuf>,
+    /// Each name or pattern, with the number of its files.
+    pub(super) patterns: Vec<(String, usize)>,
 }
 
 impl Matches {
     pub(super) fn of(file: PathBuf) -> Matches {
         Matches {
+            patterns: vec![(file.display().to_string(), 1)],
             files: vec![file],
             near_misses: Vec::new(),
         }
@@ -40,10 +43,22 @@ impl Matches {
     pub(super) fn extend(&mut self, other: Matches) {
         self.files.extend(other.files);
         self.near_misses.extend(other.near_misses);
+        self.patterns.extend(other.patterns);
+    }
+
+    pub(super) fn at_least_one(self) -> io::Result<Matches> {
+        match (&self.files[..], self.near_misses.first()) {
+            ([], None) => Err(io::Error::other("no file matches this pattern")),
+            ([], Some(near)) => Err(io::Error::other(format!(
+                "no file matches this pattern; {} differs in the case of its letters",
+                near.display()
+            ))),
+            _ => Ok(self),
+        }
     }
 }
 
-/// Finds at least one file.
+/// A name that is not a pattern must exist.
 pub(super) fn expand(folder: &Path, name: &str) -> io::Result<Matches> {
     if name == "-" {
         return Ok(Matches::of(name.into()));
@@ -91,14 +106,8 @@ pub(super) fn expand(folder: &Path, name: &str) -> io::Result<Matches> {
             )));
         }
     }
-    match (&matches.files[..], matches.near_misses.first()) {
-        ([], None) => Err(io::Error::other("no file matches this pattern")),
-        ([], Some(near)) => Err(io::Error::other(format!(
-            "no file matches this pattern; {} differs in the case of its letters",
-            near.display()
-        ))),
-        _ => Ok(matches),
-    }
+    matches.patterns = vec![(name.to_owned(), matches.files.len())];
+    Ok(matches)
 }
 
 /// `None` if there is no such file or folder. Any other error could hide a file that matches.

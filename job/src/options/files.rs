@@ -10,7 +10,7 @@ use clap::{Args, ValueEnum};
 use pasc_console::exit::Failed;
 use pasc_traces::options::{FieldOptions, Options, TableOptions, Text};
 use pasc_traces::phrase;
-use pasc_traces::phrase::{Phrase, option, setting};
+use pasc_traces::phrase::{Phrase, option, setting, switch};
 use pasc_traces::spelling::times;
 use pasc_traces::spelling::zones::Zone;
 use pasc_traces::spelling::{Setting, names};
@@ -18,6 +18,7 @@ use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
 
 const FILES: &str = "Options for other systems' files";
+const OVERLAPS: &str = "Options for files that overlap";
 
 /// Options that exclude each other.
 const RIVALS: [[&str; 2]; 8] = [
@@ -37,6 +38,26 @@ pub enum Order {
     Time,
     /// Reverse each file, and then sort by time
     NewestFirst,
+}
+
+/// What a record means if an equal one from another file has counted.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Overlap {
+    /// It is the same record, so leave it out
+    Skip,
+    /// It is a separate record, so count it
+    Count,
+}
+
+/// Which files are exports of the same records.
+#[derive(Clone, Copy, PartialEq, Eq, ValueEnum)]
+pub enum Scope {
+    /// Those in one folder of an input
+    Folder,
+    /// Those of one input
+    Input,
+    /// Those of all inputs
+    Job,
 }
 
 /// How to read a file of plain text.
@@ -87,6 +108,9 @@ pub struct FileArgs {
     /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
     #[arg(long, help_heading = FILES)]
     pub no_header: bool,
+    /// With `--no-header`: refuse a table that has another number of columns
+    #[arg(long, value_name = "COUNT", help_heading = FILES)]
+    pub width: Option<u64>,
     /// Read quotes in a table as ordinary characters
     #[arg(long, help_heading = FILES)]
     no_quotes: bool,
@@ -147,11 +171,24 @@ pub struct FileArgs {
     /// Pass each malformed record to this message, whose fields `file`, `line`, `text` and `reason` describe it
     #[arg(long, value_name = "MESSAGE", help_heading = FILES)]
     malformed_as: Option<String>,
+    /// What to do with a record that an earlier file had too [default: fail]
+    #[arg(long, value_enum, help_heading = OVERLAPS)]
+    pub overlap: Option<Overlap>,
+    /// Identify a record by this column, and leave out the known ones; can be repeated
+    #[arg(long, value_name = "COLUMN", help_heading = OVERLAPS)]
+    pub key: Vec<String>,
+    /// Which files are exports of the same records [default: fail if it matters]
+    #[arg(long, value_enum, help_heading = OVERLAPS)]
+    pub source: Option<Scope>,
+    /// Count all records of this file, even if some look like known ones; can be repeated
+    #[arg(long, value_name = "FILE", help_heading = OVERLAPS)]
+    pub count: Vec<String>,
 }
 settings!(
     FileArgs: message as "as", type_field, time_field, sender_field, body_field, records, layout, delimiter, skip_lines,
-    footer, skip_row, no_header, no_quotes, backslash_escapes, keep_spaces, unescape, short_rows, encoding, decimal_mark, symbol,
-    percent, rare, date_order, date_format, time_unit, zone, clock_change, utc_offset, null, column, order, malformed_as
+    footer, skip_row, no_header, width, no_quotes, backslash_escapes, keep_spaces, unescape, short_rows, encoding, decimal_mark, symbol,
+    percent, rare, date_order, date_format, time_unit, zone, clock_change, utc_offset, null, column, order, malformed_as, overlap, key,
+    source, count
 );
 
 /// An option about values: its name, what was given, and how to read that.
@@ -227,7 +264,7 @@ impl FileArgs {
             }
             return Ok(());
         }
-        let mut usable = vec!["encoding", "order"];
+        let mut usable = vec!["encoding", "order", "overlap", "source", "count"];
         if programs
             .iter()
             .any(|program| !Marks::of(program).open.is_empty())
@@ -296,6 +333,19 @@ impl FileArgs {
             ))
             .about("utc-offset", ""));
         }
+        if self.overlap == Some(Overlap::Count) && !self.key.is_empty() {
+            let (key, count) = (option("key"), setting("overlap", "count"));
+            let text = phrase!(
+                "{} leaves out known records, but {} counts them; keep one of them",
+                key,
+                count
+            );
+            return Err(Failed::usage(text).about("overlap", ""));
+        }
+        if self.width.is_some() && !self.no_header {
+            let text = phrase!("{} needs {}", option("width"), switch("no-header"));
+            return Err(Failed::usage(text).about("width", ""));
+        }
         if self.footer.as_deref() == Some("") {
             return Err(wrong("footer", "", "the start of a line".into()));
         }
@@ -334,6 +384,7 @@ impl FileArgs {
             sender_field: self.sender_field.clone(),
             body_field: self.body_field.clone(),
             records: self.records.clone(),
+            key: self.key.clone(),
             malformed_as: self.malformed_as.clone(),
             encoding: self.encoding.as_deref().map(encoding).transpose()?,
             text: self.layout.map(|layout| match layout {
@@ -344,6 +395,7 @@ impl FileArgs {
                 delimiter: self.delimiter.as_deref().map(delimiter).transpose()?,
                 skipped_lines: self.skip_lines,
                 has_no_header: self.no_header,
+                width: self.width,
                 has_no_quotes: self.no_quotes,
                 has_backslash_escapes: self.backslash_escapes,
                 keeps_spaces: self.keep_spaces,

@@ -142,8 +142,11 @@ pub struct HistoryArgs {
     /// Each new export has the same name
     #[arg(long)]
     pub(crate) reuses_name: bool,
+    /// Each run needs a new file for each of its patterns
+    #[arg(long)]
+    pub(crate) required: bool,
 }
-settings!(HistoryArgs: repeats, reuses_name);
+settings!(HistoryArgs: repeats, reuses_name, required);
 
 impl ProtectionArgs {
     pub fn modes(&self) -> &[ModeName] {

@@ -89,8 +89,11 @@ pub(crate) struct OutputArgs {
     pub print: PrintArgs,
     #[command(flatten)]
     pub table: TableArgs,
+    /// Each run may replace it, although no later run sends the same messages.
+    #[arg(long)]
+    pub replaceable: bool,
 }
-settings!(OutputArgs: format, print, table);
+settings!(OutputArgs: format, print, table, replaceable);
 
 impl PrintArgs {
     pub(crate) fn looks(&self, programs: &[&Program]) -> Result<Looks, Failed> {

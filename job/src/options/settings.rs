@@ -1,6 +1,6 @@
 //! Sets and combines options by their types. Job files and snapshots fill the structs that the command line fills.
 
-use super::files::{Order, TextLayout};
+use super::files::{Order, Overlap, Scope, TextLayout};
 use super::mode::{self, ModeName};
 use super::printing::{DurationForm, Format};
 use super::schedule::TimersBy;
@@ -248,7 +248,15 @@ macro_rules! choices {
         }
     )+};
 }
-choices!(DurationForm, Format, Order, TextLayout, TimersBy);
+choices!(
+    DurationForm,
+    Format,
+    Order,
+    Overlap,
+    Scope,
+    TextLayout,
+    TimersBy
+);
 
 fn none_of<T: Value>(text: &str, choices: &[T]) -> String {
     let names = Vec::from_iter(choices.iter().map(T::text));

@@ -60,9 +60,15 @@ impl Read for Tallied {
             .extend(&buffer[count.saturating_sub(length)..count]);
         tally.tail.drain(..tally.tail.len().saturating_sub(length));
         if tally.tail == FAILURE_LINE.as_bytes() {
-            return Err(io::Error::other(
-                "it is incomplete, because the run of pasc that wrote it has failed",
-            ));
+            // The line counts only at the end, wherever a read happens to stop.
+            let mut next = Vec::new();
+            if self.source.by_ref().take(1).read_to_end(&mut next)? == 0 {
+                return Err(io::Error::other(
+                    "it is incomplete, because the run of pasc that wrote it has failed",
+                ));
+            }
+            let rest = std::mem::replace(&mut self.source, Box::new(io::empty()));
+            self.source = Box::new(io::Cursor::new(next).chain(rest));
         }
         tally.bytes += count as u64;
         if let Some(last) = buffer[..count].last() {

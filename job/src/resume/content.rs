@@ -1,20 +1,106 @@
 //! Reads an input before the run does, to find out whether the state has it already.
 
-use crate::feed::{Reading, Source, way_in};
-use crate::read::intake::Opener;
+use crate::feed::{Reading, way_in};
+use crate::identity::places::{is_pipe, name_of, place_of};
+use crate::read::intake::{self, Opener};
 use crate::read::{Files, Parser, Step, unpack};
 use crate::state::format::CountedFile;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_traces::bounded::Bounded;
 use pasc_traces::{Whose, json, shown};
 use sha2::{Digest, Sha256};
+use std::cell::OnceCell;
 use std::io::{self, BufRead, Read};
-use std::path::Path;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 const MAX_PIPE_BYTES: usize = 1 << 30;
 const MAX_HEADER_BYTES: u64 = 1 << 20;
 const PIECE_BYTES: u64 = 1 << 16;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
+
+/// A file of an input that does not repeat.
+pub(super) struct Found {
+    /// The index of that input.
+    pub(super) source: usize,
+    pub(super) path: PathBuf,
+    pub(super) name: String,
+    pub(super) place: Option<PathBuf>,
+    pub(super) content: Content,
+    open: Opener,
+    text_digest: OnceCell<String>,
+}
+
+/// Where a file has the records of an earlier one.
+#[derive(Clone, Copy)]
+pub(super) enum Part {
+    Whole,
+    Start,
+    End,
+}
+
+impl Found {
+    pub(super) fn all(reading: &Reading) -> Result<Vec<Found>, Failed> {
+        let open = reading.opener(Arc::new(intake::open));
+        let mut all = Vec::new();
+        for (index, source) in reading.sources.iter().enumerate() {
+            for path in source.files.iter().filter(|_| !source.identity.is_table) {
+                let content = open(path)
+                    .and_then(|file| unpack(file))
+                    .and_then(Content::of);
+                let name = name_of(&reading.folder, path);
+                all.push(Found {
+                    source: index,
+                    path: path.clone(),
+                    place: place_of(&reading.folder, &name),
+                    name,
+                    content: content.map_err(|error| Failed::read(shown(path, "stdin"), &error))?,
+                    open: open.clone(),
+                    text_digest: OnceCell::new(),
+                });
+            }
+        }
+        Ok(all)
+    }
+
+    pub(super) fn unreadable(&self, error: &io::Error) -> Failed {
+        Failed::read(shown(&self.path, "stdin"), error)
+    }
+
+    /// As the state is to remember it, but without its records.
+    pub(super) fn counted(&self, run: u64) -> CountedFile {
+        CountedFile {
+            file: self.name.clone(),
+            run,
+            records: 0,
+            bytes: self.content.bytes,
+            sha256: self.content.sha256.clone(),
+            text_sha256: String::new(),
+            learned: None,
+        }
+    }
+
+    /// Looks for an earlier file whose records are unknown, saved in another way or with more lines.
+    pub(super) fn part_of(
+        &self,
+        earlier: &CountedFile,
+        may_have_grown: bool,
+    ) -> Result<Option<Part>, Failed> {
+        let find = || {
+            if !earlier.text_sha256.is_empty() && self.text_digest.get().is_none() {
+                _ = self
+                    .text_digest
+                    .set(Content::text_digest(&self.open, &self.path)?);
+            }
+            match self.text_digest.get() == Some(&earlier.text_sha256) {
+                true => Ok(Some(Part::Whole)),
+                false if may_have_grown => self.content.extends(earlier, &self.open, &self.path),
+                false => Ok(None),
+            }
+        };
+        find().map_err(|error| self.unreadable(&error))
+    }
+}
 
 /// The bytes of a file after unpacking.
 #[derive(Clone, PartialEq)]
@@ -37,12 +123,8 @@ impl Content {
         Ok(Content { bytes, sha256 })
     }
 
-    pub(super) fn read(open: &Opener, path: &Path) -> io::Result<Content> {
-        Content::of(unpack(open(path)?)?)
-    }
-
     /// The digest without a byte order mark, carriage returns, quotes and the end of the last line.
-    pub(super) fn text_digest(open: &Opener, path: &Path) -> io::Result<String> {
+    fn text_digest(open: &Opener, path: &Path) -> io::Result<String> {
         let mut input = unpack(open(path)?)?;
         let mut hasher = Sha256::new();
         let mut text = Vec::new();
@@ -68,17 +150,17 @@ impl Content {
     }
 
     /// Whether this is an earlier file with more records: at its end, or below its first line if the newest come first.
-    pub(super) fn extends(
+    fn extends(
         &self,
         earlier: &CountedFile,
         open: &Opener,
         path: &Path,
-    ) -> io::Result<bool> {
+    ) -> io::Result<Option<Part>> {
         let Some(added @ 1..) = self.bytes.checked_sub(earlier.bytes) else {
-            return Ok(false);
+            return Ok(None);
         };
         if Content::of(unpack(open(path)?)?.take(earlier.bytes))?.sha256 == earlier.sha256 {
-            return Ok(true);
+            return Ok(Some(Part::Start));
         }
         let mut input = unpack(open(path)?)?;
         let mut header = Vec::new();
@@ -87,15 +169,19 @@ impl Content {
             .take(MAX_HEADER_BYTES)
             .read_until(b'\n', &mut header)?;
         io::copy(&mut input.by_ref().take(added), &mut io::sink())?;
-        Ok(Content::of(header.as_slice().chain(input))?.sha256 == earlier.sha256)
+        let rest = Content::of(header.as_slice().chain(input))?;
+        Ok((rest.sha256 == earlier.sha256).then_some(Part::End))
     }
 }
 
 /// A file that cannot be read counts as one with records, so that the run reports the problem.
-pub(super) fn has_records(open: &Opener, path: &Path, source: &Source, whose: Whose) -> bool {
+pub(super) fn has_records(reading: &Reading, file: &Found, whose: Whose) -> bool {
     let files = Files {
-        open: open.clone(),
-        ..Files::new([path.to_owned()], source.options.clone())
+        open: file.open.clone(),
+        ..Files::new(
+            [file.path.clone()],
+            reading.sources[file.source].options.clone(),
+        )
     };
     let Ok(mut parser) = Parser::open(files, vec![whose]) else {
         return true;
@@ -107,10 +193,6 @@ pub(super) fn has_records(open: &Opener, path: &Path, source: &Source, whose: Wh
             Ok(Step::Record(..)) | Err(_) => return true,
         }
     }
-}
-
-pub(super) fn is_pipe(path: &Path) -> bool {
-    path.as_os_str() == "-" || path.metadata().is_ok_and(|found| !found.is_file())
 }
 
 /// A pipe can be read only once, so each side keeps its own copy in memory.

@@ -3,17 +3,23 @@
 //! A run locks the state, reads it, and [surveys](survey) its inputs. Each side does the last two steps for itself, and they must agree.
 
 mod content;
+pub(crate) mod handlers;
+mod learn;
 mod survey;
 
+use crate::identity::digest::stamp;
+use crate::identity::entries::Entry;
 use crate::job::{Job, numbered, previous};
 use crate::plan::{Delivery, Plan};
-use crate::state::format::{self, Header};
+use crate::state::format::{self, Header, Setup};
 use crate::state::{self, Carried, DAMAGED, Places, refusal, replaced, still_changing, way_back};
 use pasc_console::draft::{Draft, create_folder_of};
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::say;
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::literal::literal;
 use pasc_vm::record::stream::Image;
+use pasc_vm::upgrade::Schema;
 use std::collections::BTreeMap;
 use std::fs::File;
 use std::path::Path;
@@ -26,6 +32,13 @@ pub struct Start {
     pub(crate) image: Option<Image>,
     /// Holds the lock of the state, if the run is to replace it.
     pub(crate) draft: Option<Draft>,
+}
+
+impl Start {
+    /// The types and the lineage of the state.
+    pub fn schema(&self) -> Option<Schema> {
+        Schema::from_bytes(&self.image.as_ref()?.tail.types)
+    }
 }
 
 impl From<Option<Image>> for Start {
@@ -44,12 +57,15 @@ pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Resu
         create_folder_of(&places[0].new)?;
         Draft::create(places.each_ref().map(|places| &*places.new), true)
     };
+    twice_with_files("an argument", |side| {
+        handlers::protect_results(jobs[side], &plans[side])
+    })?;
     let mut draft = commits.then(lock).transpose()?;
     let headers = twice_with_files(DAMAGED.0, |side| read_header(jobs[side], &places[side]))?;
     let image = read_image(&places, &headers)?;
     content::keep_pipes(plans.each_mut().map(|plan| &mut plan.reading))?;
-    let surveys = survey(jobs, plans, &headers)?;
-    surveys[0].note().into_iter().for_each(say);
+    let surveys = survey(jobs, &places, plans, &headers)?;
+    surveys[0].notes.iter().for_each(say);
     if !surveys[0].has_news {
         draft = None;
     }
@@ -57,7 +73,10 @@ pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Resu
     twice_with_files(DAMAGED.0, |side| {
         let ((places, old), survey) = parts.next().ok_or(DAMAGED)?;
         let plan = &mut plans[side];
-        let carried = carried(jobs[side], plan, places, old, &survey);
+        let carried = carried(jobs[side], plan, places, old, &survey)?;
+        plan.reading
+            .doubts
+            .extend(dropped_params(jobs[side], &carried));
         continue_from(carried, survey, plan);
         Ok::<_, Failed>(())
     })?;
@@ -70,7 +89,7 @@ fn continue_from(carried: Carried, survey: Survey, plan: &mut Plan) {
         source.files = files;
     }
     plan.reading.doubts.extend(survey.doubts);
-    plan.reading.takes_digests = true;
+    plan.reading.known = Some(survey.known);
     if !carried.places.starts_empty {
         plan.resumed_at = Some(carried.old.time);
     }
@@ -93,6 +112,7 @@ fn continue_from(carried: Carried, survey: Survey, plan: &mut Plan) {
 
 fn survey(
     jobs: [&Job; 2],
+    places: &[Places; 2],
     plans: &[Plan; 2],
     headers: &[Header; 2],
 ) -> Result<[Survey; 2], Failed> {
@@ -102,7 +122,8 @@ fn survey(
     };
     let before = Vec::from_iter(plans[0].reading.files().map(|path| (path, stamp(path))));
     let surveys = twice_with_files("an input", |side| {
-        Survey::of(jobs[side], &plans[side], &headers[side])
+        let entries = read_entries(&places[side], &headers[side])?;
+        Survey::of(jobs[side], &plans[side], &headers[side], entries)
     });
     // The sides read one after the other, so they also differ if somebody is still writing.
     surveys.map_err(
@@ -159,6 +180,24 @@ fn read_header(job: &Job, places: &Places) -> Result<Header, Failed> {
     Ok(header)
 }
 
+fn read_entries(places: &Places, header: &Header) -> Result<Vec<Entry>, Failed> {
+    let (path, mut entries) = (&places.old, Vec::new());
+    if places.starts_empty {
+        return Ok(entries);
+    }
+    let count = header.setup.as_ref().map_or(0, |it| it.entries.0);
+    let reserved = entries.try_reserve_exact(count as usize);
+    reserved.map_err(|error| Failed::read(path.display(), &error.into()))?;
+    let mut read = || {
+        let mut file = File::open(path)?;
+        format::read_header(&mut file)?;
+        format::read_entries(&mut file, header, |piece| entries.extend_from_slice(piece))
+    };
+    // The file has just passed its checksums.
+    read().map_err(|_| replaced(path))?;
+    Ok(entries)
+}
+
 fn read_image(places: &[Places; 2], headers: &[Header; 2]) -> Result<Option<Image>, Failed> {
     if places[0].starts_empty {
         return Ok(None);
@@ -171,7 +210,13 @@ fn read_image(places: &[Places; 2], headers: &[Header; 2]) -> Result<Option<Imag
     Ok(Some(image))
 }
 
-fn carried(job: &Job, plan: &Plan, places: Places, old: Header, survey: &Survey) -> Carried {
+fn carried(
+    job: &Job,
+    plan: &Plan,
+    places: Places,
+    old: Header,
+    survey: &Survey,
+) -> Result<Carried, Failed> {
     let subject = &plan.subjects[0];
     let mut params = BTreeMap::new();
     for param in &subject.program.params {
@@ -187,8 +232,26 @@ fn carried(job: &Job, plan: &Plan, places: Places, old: Header, survey: &Survey)
             );
         }
     }
-    Carried {
+    let program = &subject.program;
+    let setup = Setup {
+        program: match &*program.debug.source_text {
+            "" => program.identity(),
+            source => stamp(source.as_bytes()),
+        },
+        passed_params: job
+            .passed_params
+            .iter()
+            .map(|it| own_name(it).to_owned())
+            .collect(),
+        ..Setup::default()
+    };
+    let mut table_variables = handlers::table_variables(program, &plan.reading)?;
+    table_variables.retain(|_| !places.starts_empty);
+    Ok(Carried {
+        table_variables,
         next: Header {
+            setup: Some(setup),
+            files: survey.counted.clone(),
             job: job_name(job),
             runs: old.runs + 1,
             params,
@@ -199,7 +262,37 @@ fn carried(job: &Job, plan: &Plan, places: Places, old: Header, survey: &Survey)
         places,
         old,
         expected: survey.expected.clone(),
-    }
+    })
+}
+
+/// The name of a parameter without the address of its process.
+fn own_name(given: &str) -> &str {
+    given.rsplit('/').next().unwrap_or(given)
+}
+
+/// Format 1 does not say which parameters were on the command line, so any of them may have been.
+fn dropped_params(job: &Job, state: &Carried) -> Vec<Doubt> {
+    let given = &job.args.recorded.program.param;
+    let is_dropped = |(name, old): &(&String, &String)| {
+        let setup = state.old.setup.as_ref();
+        setup.is_none_or(|it| it.passed_params.contains(name))
+            && given.iter().all(|(other, _)| own_name(other) != *name)
+            && state.next.params.get(*name).is_some_and(|new| new != *old)
+    };
+    let doubt = |(name, old): (&String, &String)| {
+        let old = pasc_traces::brief(old);
+        let text = format!(
+            "the parameter `{name}` was {old} in the last run, but this run does not set it; give it again with `--param`, or put it under `[param]` in the job file"
+        );
+        Doubt::new(Cause::DroppedParameter, text)
+    };
+    state
+        .old
+        .params
+        .iter()
+        .filter(is_dropped)
+        .map(doubt)
+        .collect()
 }
 
 fn changed_params(state: &Carried) -> Vec<String> {

@@ -1,32 +1,24 @@
-//! Decides which files a run reads, so that no file counts twice.
-//!
-//! | the state has | the file is |
-//! | --- | --- |
-//! | its content, under its name | skipped |
-//! | its text, under another name or saved in another way | skipped, with a doubt |
-//! | other content under its name | read, with a doubt unless the input reuses names and the file has not just grown |
-//! | neither | read |
+//! Decides which files a run reads. It skips those that the state has as they are, and leaves the records of the others to the
+//! [ledger](crate::identity::ledger).
 
-use super::content::{Content, has_records, is_pipe};
-use crate::feed::Source;
-use crate::job::Job;
+use super::content::{Found, has_records};
+use super::learn::Memory;
+use crate::identity::Known;
+use crate::identity::entries::{Entries, Entry};
+use crate::identity::explain::some_of;
+use crate::identity::places::{PIPE, place_of};
+use crate::job::{Input, Job};
+use crate::options::files::Overlap;
 use crate::plan::Plan;
-use crate::read::intake::{self, Opener};
 use crate::state::format::{CountedFile, Header};
-use pasc_console::exit::Failed;
-use pasc_console::links::resolved;
+use foldhash::HashMap;
+use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::shown;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::SystemTime;
-
-/// The name of every pipe.
-const PIPE: &str = "-";
-const MAX_NAMED_FILES: usize = 3;
 
 #[derive(Default, PartialEq)]
 pub(super) struct Survey {
@@ -34,78 +26,75 @@ pub(super) struct Survey {
     pub(super) files: Vec<Vec<PathBuf>>,
     /// The same files as the state is to remember them, but without their records. An input that repeats has none.
     pub(super) expected: Vec<Vec<CountedFile>>,
+    /// The files of the state, with what has been learned about them.
+    pub(super) counted: Vec<CountedFile>,
+    pub(super) known: Known,
     pub(super) doubts: Vec<Doubt>,
+    pub(super) notes: Vec<String>,
     pub(super) has_news: bool,
     pub(super) empty_files: Vec<(String, SystemTime)>,
-    skipped: Vec<String>,
 }
 
-/// Files, by what they can have in common with another.
-#[derive(Clone, Default)]
-struct Known {
-    by_text: BTreeMap<String, CountedFile>,
-    /// The latest file in each place.
-    by_place: BTreeMap<PathBuf, CountedFile>,
-    places_and_digests: BTreeSet<(PathBuf, String)>,
-}
-
-impl Known {
-    fn add(&mut self, folder: &Path, file: &CountedFile) {
-        let place = place_of(folder, &file.file);
-        self.places_and_digests
-            .insert((place.clone(), file.sha256.clone()));
-        self.by_place.insert(place, file.clone());
-        self.by_text.insert(file.text_sha256.clone(), file.clone());
-    }
-}
-
-/// What the survey of one input works with.
-struct Scope<'a> {
-    open: &'a Opener,
+/// What a survey works with.
+struct Surveyor<'a> {
     plan: &'a Plan,
     header: &'a Header,
-    source: &'a Source,
-    reuses_name: bool,
-    /// The files of the state, and the earlier ones of this input.
-    known: Known,
+    /// The indices of the counted files, by their SHA-256 and by their place.
+    by_digest: BTreeMap<String, Vec<usize>>,
+    by_place: BTreeMap<PathBuf, Vec<usize>>,
+    survey: Survey,
 }
 
 impl Survey {
-    pub(super) fn of(job: &Job, plan: &Plan, header: &Header) -> Result<Survey, Failed> {
-        let reading = &plan.reading;
-        let open = reading.opener(Arc::new(intake::open));
-        let mut counted = Known::default();
-        for file in &header.files {
-            counted.add(&reading.folder, file);
-        }
-        let mut survey = Survey::default();
-        for (input, source) in job.inputs.iter().zip(&reading.sources) {
-            let mut scope = Scope {
-                open: &open,
-                plan,
-                header,
-                source,
-                reuses_name: input.history.reuses_name,
-                known: counted.clone(),
-            };
-            let mut files = Vec::new();
-            let mut expected = Vec::new();
-            for path in &source.files {
-                if !input.history.repeats {
-                    let unreadable = |error| Failed::read(shown(path, "stdin"), &error);
-                    let Some(file) = survey.examine(&mut scope, path).map_err(unreadable)? else {
-                        continue;
-                    };
-                    expected.push(file);
+    pub(super) fn of(
+        job: &Job,
+        plan: &Plan,
+        header: &Header,
+        entries: Vec<Entry>,
+    ) -> Result<Survey, Failed> {
+        let found = Found::all(&plan.reading)?;
+        let mut memory = Memory::new(plan, header, entries);
+        memory.learn(&found)?;
+        let mut surveyor = Surveyor::new(plan, header, memory.into_survey());
+        let (mut skipped, mut quiet) = (Vec::new(), Vec::new());
+        for (index, input) in job.inputs.iter().enumerate() {
+            let (mut files, mut expected, mut news) = (Vec::new(), Vec::new(), BTreeSet::new());
+            let mut listed = BTreeSet::new();
+            for file in found.iter().filter(|file| file.source == index) {
+                if !listed.insert((&file.place, &file.content.sha256)) || surveyor.is_known(file)? {
+                    skipped.push(shown(&file.path, "stdin"));
+                    continue;
                 }
-                files.push(path.clone());
+                news.extend(surveyor.is_news(file)?.then_some(&*file.path));
+                files.push(file.path.clone());
+                expected.push(file.counted(header.runs + 1));
             }
-            survey.files.push(files);
-            survey.expected.push(expected);
+            if input.history.repeats {
+                files.clone_from(&input.files);
+            } else {
+                quiet.extend(quiet_patterns(input, &news));
+            }
+            surveyor.survey.has_news |= !news.is_empty();
+            surveyor.survey.files.push(files);
+            surveyor.survey.expected.push(expected);
         }
-        survey.look_for(&header.later_files, &reading.folder);
+        let mut survey = surveyor.survey;
+        survey.look_for(&header.later_files, &plan.reading.folder);
         // After going back, the results are still those of the run that was taken back.
         survey.has_news |= !header.later_files.is_empty();
+        if let Some(names) = some_of(&skipped) {
+            let files = count(skipped.len(), "file");
+            let note = format!("note: skipped {files} that the state has already: {names}");
+            survey.notes.push(note);
+        }
+        for (input, text) in quiet {
+            if input.history.required {
+                let text = format!("{text}; check that its export has arrived");
+                survey.doubts.push(Doubt::new(Cause::QuietInput, text));
+            } else {
+                survey.notes.push(format!("note: {text}"));
+            }
+        }
         if !survey.has_news {
             let text = "there is nothing new to count, so no file is written; check that the latest export has arrived";
             survey.doubts.push(Doubt::new(Cause::NothingNew, text));
@@ -113,72 +102,18 @@ impl Survey {
         Ok(survey)
     }
 
-    /// Returns `None` for a file that must be skipped.
-    fn examine(&mut self, scope: &mut Scope, path: &Path) -> io::Result<Option<CountedFile>> {
-        let folder = &scope.plan.reading.folder;
-        let content = Content::read(scope.open, path)?;
-        let name = name_of(folder, path);
-        let place = place_of(folder, &name);
-        let identity = (place.clone(), content.sha256.clone());
-        if name != PIPE && scope.known.places_and_digests.contains(&identity) {
-            self.skipped.push(shown(path, "stdin"));
-            return Ok(None);
-        }
-        let file = CountedFile {
-            file: name,
-            run: scope.header.runs + 1,
-            records: 0,
-            bytes: content.bytes,
-            sha256: content.sha256.clone(),
-            text_sha256: Content::text_digest(scope.open, path)?,
-        };
-        if let Some(earlier) = scope.known.by_text.get(&file.text_sha256) {
-            let text = format!(
-                "{} has the same content as {} in run {}, and must not count again; leave it out",
-                shown(path, "stdin"),
-                shown(Path::new(&earlier.file), "stdin"),
-                earlier.run
-            );
-            self.doubts.push(Doubt::new(Cause::CopiedFile, text));
-            return Ok(None);
-        }
-        if let Some(earlier) = scope.known.by_place.get(&place) {
-            let is_reused = scope.reuses_name || file.file == PIPE;
-            self.doubts
-                .extend(changed(scope.open, path, &content, earlier, is_reused)?);
-        }
-        if has_records(
-            scope.open,
-            path,
-            scope.source,
-            scope.plan.subjects[0].whose(),
-        ) {
-            scope.known.add(folder, &file);
-            self.has_news = true;
-        } else if file.file == PIPE {
-            self.has_news = true;
-        } else {
-            // Only the time at which it was written tells one quiet day from the next.
-            let empty = (file.file.clone(), path.metadata()?.modified()?);
-            self.has_news |= !scope.header.empty_files.contains(&empty);
-            self.empty_files.push(empty);
-        }
-        Ok(Some(file))
-    }
-
     /// Each file of a run that was taken back must come again, under its name or with its content.
     fn look_for(&mut self, later_files: &[CountedFile], folder: &Path) {
-        if later_files.is_empty() {
-            return;
-        }
-        let mut new = Known::default();
-        for file in self.expected.iter().flatten() {
-            new.add(folder, file);
-        }
+        let new = || {
+            self.expected
+                .iter()
+                .flatten()
+                .filter(|_| !later_files.is_empty())
+        };
+        let digests = BTreeSet::from_iter(new().map(|it| &it.sha256));
+        let places = BTreeSet::from_iter(new().map(|it| place_of(folder, &it.file)));
         for file in later_files {
-            if !new.by_text.contains_key(&file.text_sha256)
-                && !new.by_place.contains_key(&place_of(folder, &file.file))
-            {
+            if !digests.contains(&file.sha256) && !places.contains(&place_of(folder, &file.file)) {
                 let text = format!(
                     "run {} was taken back, but its file {} is missing; put it back, unless its records must no longer count",
                     file.run,
@@ -188,72 +123,142 @@ impl Survey {
             }
         }
     }
+}
 
-    pub(super) fn note(&self) -> Option<String> {
-        let names = match &self.skipped[..] {
-            [] => return None,
-            [first, .., last] if self.skipped.len() > MAX_NAMED_FILES => {
-                format!("{first} to {last}")
+/// A sentence for each pattern of an input that has found none of these files.
+fn quiet_patterns<'i>(input: &'i Input, news: &BTreeSet<&Path>) -> Vec<(&'i Input, String)> {
+    let mut files = input.files.iter();
+    let mut quiet = Vec::new();
+    for (pattern, matches) in &input.patterns {
+        let own = files.by_ref().take(*matches);
+        if own.filter(|file| news.contains(&***file)).count() == 0 {
+            let finding = if *matches == 0 {
+                "no file for"
+            } else {
+                "nothing new in"
+            };
+            let name = &input.name;
+            quiet.push((
+                input,
+                format!("the input `{name}` has {finding} `{pattern}`"),
+            ));
+        }
+    }
+    quiet
+}
+
+impl<'a> Surveyor<'a> {
+    fn new(plan: &'a Plan, header: &'a Header, survey: Survey) -> Surveyor<'a> {
+        let (mut by_digest, mut by_place) =
+            (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+        for (index, (file, seen)) in survey.counted.iter().zip(&survey.known.files).enumerate() {
+            by_digest
+                .entry(file.sha256.clone())
+                .or_default()
+                .push(index);
+            if let Some(place) = &seen.place {
+                by_place.entry(place.clone()).or_default().push(index);
             }
-            all => all.join(", "),
+        }
+        Surveyor {
+            plan,
+            header,
+            by_digest,
+            by_place,
+            survey,
+        }
+    }
+
+    /// Whether a file certainly has no new record.
+    fn is_known(&mut self, file: &Found) -> Result<bool, Failed> {
+        let identity = &self.plan.reading.sources[file.source].identity;
+        let folder = |place: &Option<PathBuf>| Some(place.as_ref()?.parent()?.to_owned());
+        let mut equal = self
+            .by_digest
+            .get(&file.content.sha256)
+            .into_iter()
+            .flatten();
+        let is_same = |index: &usize| {
+            let seen = &self.survey.known.files[*index];
+            file.place.is_some() && seen.place == file.place
+                || identity.overlap == Some(Overlap::Skip)
+                    && !identity.is_forced(&file.path)
+                    && seen.learned.input == identity.input
+                    && folder(&seen.place) == folder(&file.place)
         };
-        let files = count(self.skipped.len(), "file");
-        Some(format!(
-            "note: skipped {files} that the state has already: {names}"
-        ))
+        if equal.any(is_same) {
+            return Ok(true);
+        }
+        if identity.reuses_name || identity.is_forced(&file.path) {
+            return Ok(false);
+        }
+        let versions = file.place.as_ref().and_then(|it| self.by_place.get(it));
+        let is_own = |index: &usize| {
+            let learned = self.survey.counted[*index].learned.as_ref();
+            learned.is_none_or(|it| it.input == identity.input)
+        };
+        let versions = Vec::from_iter(versions.into_iter().flatten().copied().filter(is_own));
+        self.compare_versions(file, &versions)
     }
-}
 
-/// The doubt about new content under a known name.
-fn changed(
-    open: &Opener,
-    path: &Path,
-    content: &Content,
-    earlier: &CountedFile,
-    is_reused: bool,
-) -> io::Result<Option<Doubt>> {
-    let name = shown(path, "stdin");
-    let run = earlier.run;
-    if content.extends(earlier, open, path)? {
+    /// A file with a known name must still have the records that it has brought. Returns whether it has no others.
+    fn compare_versions(&mut self, file: &Found, versions: &[usize]) -> Result<bool, Failed> {
+        let Some(last) = versions.last().map(|index| &self.survey.counted[*index]) else {
+            return Ok(false);
+        };
+        let (name, run) = (shown(&file.path, "stdin"), last.run);
         let text = format!(
-            "{name} has only grown since run {run}, so its earlier records would count twice\n   \
-             = if it was incomplete then, go back to a state from before run {run}; otherwise, put the new records into a file of their own"
+            "{name} has changed since run {run} counted it\n   \
+             = if it corrects that file, first go back to a state from before run {run}\n   \
+             = if each export has this name, set `reuses-name = true` for its input; for a table that every run reads, set `repeats = true`"
         );
-        return Ok(Some(Doubt::new(Cause::GrownFile, text)));
+        // Without its earlier records, there is no safe way to go on.
+        let learned = last
+            .learned
+            .as_ref()
+            .ok_or_else(|| Failed::new(Code::Found, text.clone()))?;
+        let reading = &self.plan.reading;
+        let (digests, _) = reading.digests(file.source, &file.path, &self.plan.processes())?;
+        let mut copies = HashMap::<_, u64>::default();
+        digests
+            .iter()
+            .for_each(|it| *copies.entry(*it).or_default() += 1);
+        let entries = Entries::new(self.survey.known.entries.clone());
+        let mut kept = 0;
+        for (digest, count) in copies {
+            let own = entries.with_id(digest).filter(|(other, at)| {
+                *other == digest && versions.binary_search(&(at.file as usize)).is_ok()
+            });
+            kept += count.min(own.count() as u64);
+        }
+        let brought = versions
+            .iter()
+            .map(|it| self.survey.known.files[*it].learned.entries);
+        if kept < brought.sum() {
+            self.survey
+                .doubts
+                .push(Doubt::new(Cause::ChangedFile, text));
+            return Ok(false);
+        }
+        let sum = digests
+            .iter()
+            .fold(0_u64, |sum, it| sum.wrapping_add(it.start()));
+        Ok((digests.len() as u64, sum) == (learned.rows, learned.sum))
     }
-    if is_reused {
-        return Ok(None);
-    }
-    let text = format!(
-        "{name} has changed since run {run} counted it\n   \
-         = if it corrects that file, first go back to a state from before run {run}\n   \
-         = if each export has this name, set `reuses-name = true` for its input; for a table that every run reads, set `repeats = true`"
-    );
-    Ok(Some(Doubt::new(Cause::ChangedFile, text)))
-}
 
-/// A name that stays right if the job's folder moves.
-fn name_of(folder: &Path, path: &Path) -> String {
-    if is_pipe(path) {
-        return PIPE.to_owned();
+    fn is_news(&mut self, file: &Found) -> Result<bool, Failed> {
+        let whose = self.plan.subjects[0].whose();
+        if file.name == PIPE || has_records(&self.plan.reading, file, whose) {
+            return Ok(true);
+        }
+        // Only the time at which it was written tells one quiet day from the next.
+        let written = file.path.metadata().and_then(|found| found.modified());
+        let empty = (
+            file.name.clone(),
+            written.map_err(|error| file.unreadable(&error))?,
+        );
+        let is_news = !self.header.empty_files.contains(&empty);
+        self.survey.empty_files.push(empty);
+        Ok(is_news)
     }
-    let whole = absolute(path);
-    let name = match path.strip_prefix(folder) {
-        Ok(written) if written.is_relative() => written,
-        _ => whole.strip_prefix(resolved(folder)).unwrap_or(&whole),
-    };
-    name.to_string_lossy().into_owned()
-}
-
-/// What all names of one file have in common, even once it has been compressed.
-fn place_of(folder: &Path, name: &str) -> PathBuf {
-    if name == PIPE {
-        return PIPE.into();
-    }
-    absolute(&folder.join(name.strip_suffix(".gz").unwrap_or(name)))
-}
-
-/// A link keeps its own name, because tomorrow it may lead to another file.
-fn absolute(path: &Path) -> PathBuf {
-    resolved(path.parent().unwrap_or(path)).join(path.file_name().unwrap_or_default())
 }

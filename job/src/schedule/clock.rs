@@ -6,7 +6,7 @@ use pasc_vm::program::{Handler, HandlerKind, Region};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// The kinds of input whose handlers or guards can read `now`, directly or in a function.
-pub(super) fn readers(program: &Program) -> Vec<HandlerKind> {
+pub(crate) fn readers(program: &Program) -> Vec<HandlerKind> {
     let code = BTreeMap::from_iter(program.instructions().filter(|(_, instruction)| {
         matches!(
             instruction,

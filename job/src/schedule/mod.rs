@@ -3,7 +3,7 @@
 //! It prints nothing, and does not care which build of the machine runs. A hardened run has two, which share no variable. So the code here
 //! needs no guards of its own. It checks only what comes from the machines, because both get that from one place.
 
-mod clock;
+pub(crate) mod clock;
 mod ending;
 mod next;
 mod outcome;
@@ -34,6 +34,8 @@ pub(crate) enum Action {
         process: u32,
         crc: u32,
     },
+    /// An equal record has counted. Find out whether this one would make a difference to its process.
+    Try(u32),
     Nothing,
     Doubt(Box<Doubt>),
     /// The file has a problem that ends the run.

@@ -59,6 +59,9 @@ impl Schedule<'_> {
                         );
                         return Ok(self.skip_or_stop(Problem::Malformed(text.into())));
                     }
+                    Ok(Step::Record(process, ())) if self.feed.last.repeated.is_some() => {
+                        return Ok(Action::Try(process as u32));
+                    }
                     Ok(Step::Record(process, ())) => self.hold(Some(process))?,
                     Ok(Step::End) => self.hold(None)?,
                     Ok(Step::Skipped) => return Ok(Action::Nothing),
@@ -213,7 +216,8 @@ impl Schedule<'_> {
     fn admit(&mut self) -> Result<(), Failed> {
         let plan = self.plan;
         if self.held.is_none() {
-            if plan.reading.is_foreign() && self.counts.records == 0 && self.counts.malformed > 0 {
+            let records = self.counts.records + self.feed.ledger().skipped_records();
+            if plan.reading.is_foreign() && records == 0 && self.counts.malformed > 0 {
                 return Err(Failed::io(
                     "no record could be read; the first warning above says why",
                 ));

@@ -1,17 +1,18 @@
 //! Takes what a machine has made of an input. Each output has a CRC, and the state counts inputs and outputs.
 
 use super::Schedule;
-use crate::machine::Machines;
+use crate::machine::{Machines, Process, ended};
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
+use pasc_traces::Record;
 use pasc_traces::Whose;
 use pasc_traces::doubt::Cause;
 use pasc_traces::phrase;
 use pasc_traces::phrase::setting;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
-use pasc_vm::process::Handled;
+use pasc_vm::process::{Batch, End, Handled};
 use pasc_vm::program::HandlerKind;
 use pasc_vm::timer::Order;
 
@@ -135,6 +136,27 @@ impl<'a> Schedule<'a> {
         self.undelivered += i64::from(is_left_to_trace);
         if let Some(receiver) = receiver.filter(|_| !is_left_to_trace) {
             self.queue.push_back((receiver, bytes.to_vec()));
+        }
+        Ok(())
+    }
+
+    /// Raises a doubt about a known record, unless its handler would neither change nor send anything.
+    #[cold]
+    pub(crate) fn try_known(
+        &mut self,
+        process: usize,
+        machine: &mut Process,
+    ) -> Result<(), Failed> {
+        let ordinal = self.members[process].committed + 1;
+        let record = Record::new(ordinal, self.timeline.now, self.next.frame.clone());
+        let mut batch = Batch::default();
+        let end = machine.vm.query(&record.input(), &mut batch);
+        let end = end.map_err(|failure| ended(&self.feed.place(), &failure))?;
+        if !matches!(end, Some(End::Handled(_) | End::Unhandled(_))) || !batch.frames.is_empty() {
+            let doubt = self.feed.overlap(process, &record);
+            self.feed
+                .doubts
+                .push_back(doubt.ok_or(Damaged("an input"))?);
         }
         Ok(())
     }

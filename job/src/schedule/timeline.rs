@@ -53,7 +53,13 @@ impl Timeline {
     pub(super) fn time_of(&mut self, written: u64, feed: &Feed, takes_late: bool) -> u64 {
         let position = feed.last;
         if !position.has_time {
-            return written.max(self.now);
+            // The timers of the state must not fire before its tables are filled.
+            let is_table = self.start > 0 && feed.source().identity.is_table;
+            return if is_table {
+                self.now
+            } else {
+                written.max(self.now)
+            };
         }
         let is_relative = !self.is_continued
             && written < self.start

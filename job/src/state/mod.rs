@@ -5,6 +5,7 @@
 pub mod format;
 
 use crate::feed::{Feed, Reading};
+use crate::identity::Origin;
 use crate::job::previous;
 use format::{CountedFile, Flaw, Header};
 use pasc_console::exit::{Code, Failed};
@@ -12,6 +13,7 @@ use pasc_console::report::quoted;
 use pasc_host::guard::Damaged;
 use pasc_traces::{json, shown};
 use pasc_vm::record::stream::Image;
+use std::convert::Infallible;
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
@@ -34,6 +36,8 @@ pub struct Carried {
     pub(crate) next: Header,
     /// The files that each input is to add.
     pub(crate) expected: Vec<Vec<CountedFile>>,
+    /// The indices of the variables that start from their initial values.
+    pub(crate) table_variables: Vec<usize>,
 }
 
 pub(crate) fn still_changing(path: &Path) -> Failed {
@@ -95,17 +99,39 @@ impl Carried {
             let read = feed.finished_files(input);
             for (index, file) in expected.iter().enumerate() {
                 let found = read.get(index).ok_or(Damaged("an input"))?;
-                if json::hex(&found.digest) != file.sha256 {
+                if found.digest.is_none_or(|it| json::hex(&it) != file.sha256) {
                     return Err(still_changing(&reading.sources[input].files[index]));
-                }
-                if found.records > 0 {
-                    header.files.push(CountedFile {
-                        records: found.records,
-                        ..file.clone()
-                    });
                 }
             }
         }
+        let ledger = feed.ledger();
+        for seen in &ledger.files[header.files.len()..] {
+            let Origin::ThisRun(input, index) = seen.origin else {
+                return Err(Damaged("an input").into());
+            };
+            header.files.push(CountedFile {
+                records: seen.learned.entries,
+                ..self.expected[input][index].clone()
+            });
+        }
+        for (file, seen) in header.files.iter_mut().zip(&ledger.files) {
+            file.learned = (seen.learned.rows > 0).then(|| seen.learned.clone());
+        }
+        let (mut count, mut crc) = (0, crc32fast::Hasher::new());
+        let Ok(()) = ledger.entries.each_sorted(|piece| {
+            count += piece.len() as u64;
+            crc.update(piece.as_flattened());
+            Ok::<_, Infallible>(())
+        });
+        let setup = header.setup.get_or_insert_default();
+        setup.entries = (count, crc.finalize());
+        setup.shapes = feed.shapes.clone().unwrap_or_default();
         Ok(header)
+    }
+
+    /// Whether the last run may have had another program.
+    pub fn has_new_program(&self) -> bool {
+        let [old, next] = [&self.old, &self.next].map(|it| it.setup.as_ref().map(|it| it.program));
+        old != next
     }
 }

@@ -21,6 +21,7 @@ mod saving;
 mod side;
 mod start;
 mod stats;
+mod tables;
 mod watcher;
 
 pub use losses::{check_invariant, invariants};
@@ -108,6 +109,7 @@ impl From<Damaged> for Boxed {
 impl<'a> World<'a> {
     /// Hands over one input after the other until the files, or the interest in them, end.
     fn feed(&mut self, watcher: &mut dyn Watcher<'a>) -> Result<(), Failed> {
+        let earlier = self.reset_tables()?;
         agreed(&mut self.sides, "the state", |side| {
             side.begin(&mut self.machines)
         })?;
@@ -117,11 +119,17 @@ impl<'a> World<'a> {
             self.stop_if_interrupted()?;
             match self.next_action()? {
                 Action::Run { .. } => self.run_input(watcher)?,
+                Action::Try(process) => self.try_known(process as usize)?,
                 Action::Nothing => {}
                 Action::Doubt(doubt) => self.tell(phrase!("warning: {}", doubt.text))?,
                 Action::Stop(problem) => return self.stop_reading(*problem),
                 Action::End => break,
             }
+        }
+        if self.schedule().is_complete()
+            && let Some(doubt) = self.dropped_entries(&earlier)?
+        {
+            self.doubt(&doubt)?;
         }
         // The check reads the state, so it would find a bit that the watcher has flipped.
         let is_left_to_watcher =
@@ -132,6 +140,16 @@ impl<'a> World<'a> {
             }
         }
         watcher.end(self)
+    }
+
+    /// Each side asks the machine. If their answers differ, so do their next actions.
+    #[cold]
+    fn try_known(&mut self, process: usize) -> Result<(), Failed> {
+        for side in &mut self.sides {
+            side.schedule
+                .try_known(process, &mut self.machines[process])?;
+        }
+        Ok(())
     }
 
     /// It takes two variables, because this ends a run without an error.

@@ -6,7 +6,7 @@
 use super::{World, agreed};
 use crate::job::previous;
 use crate::machine::ended;
-use crate::state::format::{self, Flaw, Header};
+use crate::state::format::{self, CountedFile, Flaw, Header};
 use crate::state::{self, Carried};
 use pasc_console::draft::Draft;
 use pasc_console::exit::Failed;
@@ -34,13 +34,15 @@ impl<'a> World<'a> {
             headers.push(header.clone());
             Ok(header)
         })?;
+        let entries = &self.sides[0].schedule.feed.ledger().entries;
         let draft = self.state_draft.as_mut().ok_or(DAMAGED)?;
         let snapshot = self.machines[0].vm.snapshot_parts();
         let snapshot = snapshot.map_err(|failure| ended("the final state", &failure))?;
         for header in &mut headers {
             header.checksum = snapshot.2.checksum;
         }
-        format::write(draft, &headers[0], snapshot).map_err(|error| draft.failed(&error))?;
+        format::write(draft, &headers[0], entries, snapshot)
+            .map_err(|error| draft.failed(&error))?;
         seal(draft, &headers[headers.len() - 1])?;
         if self.carried()?[0].places.starts_empty {
             return Ok(());
@@ -56,7 +58,10 @@ impl<'a> World<'a> {
                 .files
                 .iter()
                 .skip(carried[side].old.files.len())
-                .cloned()
+                .map(|file| CountedFile {
+                    learned: None,
+                    ..file.clone()
+                })
                 .collect(),
             ..carried[side].old.clone()
         });

@@ -112,6 +112,7 @@ forward! {
     fn take_story(self: &mut Self) -> Vec<String>;
     fn descend_from(self: &mut Self, programs: &[&Program]);
     fn record_version(self: &mut Self) -> Result<Option<Vec<u8>>, Failure>;
+    fn reset(self: &mut Self, options: &Options, variables: &[usize]) -> Result<(), RecoverError>;
     fn prepare_switch(self: &mut Self, program: Verified, options: &Options)
         -> Result<Option<Vec<u8>>, RecoverError>;
     fn switch(self: &mut Self, program: Verified, options: &Options, record: Vec<u8>)

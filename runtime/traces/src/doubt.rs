@@ -69,14 +69,28 @@ causes! {
     AmbiguousName = "ambiguous-name", "takes both spellings for that name";
     /// The points of a field could mark thousands, and its table has decimal commas.
     AmbiguousNumber = "ambiguous-number", "takes the points for decimal points";
-    /// An input has the same file or content twice.
-    DuplicateFile = "duplicate-file", "counts its records twice";
-    /// The state has a file's content under another name.
-    CopiedFile = "copied-file", "skips the file";
-    /// The state has other content under a file's name.
-    ChangedFile = "changed-file", "counts the whole file again, on top of what the state has";
-    /// A file is one that the state has, with more records.
-    GrownFile = "grown-file", "counts the whole file again, on top of what the state has";
+    /// A run has the same file twice.
+    DuplicateFile = "duplicate-file", "reads it only once";
+    /// An equal record from another file has counted.
+    Overlap = "overlap", "leaves such records out";
+    /// A file starts or ends with all records of another.
+    CopiedFile = "copied-file", "leaves those records out";
+    /// Another record with the same key has counted.
+    ChangedRecord = "changed-record", "keeps the first record, and leaves such later ones out";
+    /// A file lacks a record that has counted under its name.
+    ChangedFile = "changed-file", "counts its new records, and takes none back, so a corrected record counts in both forms";
+    /// The digests of a file's records are outdated, and the file is gone.
+    UnlearnedFile = "unlearned-file", "forgets their records, so that pasc no longer notices an overlap with them";
+    /// A table has other columns than the earlier ones of its input.
+    ChangedColumns = "changed-columns", "accepts these columns from now on";
+    /// The last run had a parameter on its command line that this one lacks.
+    DroppedParameter = "dropped-parameter", "uses the default from now on";
+    /// A changed program would lose data, or leave something undone.
+    ChangedProgram = "changed-program", "lets the program take the state over all the same";
+    /// A repeated table lacks entries that the state has kept so far.
+    DroppedEntries = "dropped-entries", "drops them";
+    /// A required input has brought nothing new.
+    QuietInput = "quiet-input", "goes on with the other inputs";
     /// A run that was taken back had counted a file that is now gone.
     MissingFile = "missing-file", "goes on without its records";
     /// The state has all files already.

@@ -19,6 +19,8 @@ pub struct Options {
     pub body_field: Option<String>,
     /// The path to the array of records inside a JSON object.
     pub records: Option<String>,
+    /// The columns that identify a record.
+    pub key: Vec<String>,
     pub encoding: Option<&'static Encoding>,
     /// Set if the files are plain text.
     pub text: Option<Text>,
@@ -39,6 +41,8 @@ pub struct TableOptions {
     /// The number of lines above the header, or above the first row if there is no header.
     pub skipped_lines: Option<u64>,
     pub has_no_header: bool,
+    /// The number of columns that each file must have.
+    pub width: Option<u64>,
     pub has_no_quotes: bool,
     /// Whether `\"` and `\\` in a quoted cell stand for a quote and a backslash.
     pub has_backslash_escapes: bool,

@@ -1,7 +1,7 @@
 //! Each doubt of the readers has files that raise it, and near misses that do not.
 
 use super::gzip;
-use crate::common::{assert_has, file, folder};
+use crate::common::assert_has;
 use pasc_job::read::intake::Source;
 use pasc_job::read::{Files, Parser, Step};
 use pasc_traces::checksums::Stamper;
@@ -341,24 +341,6 @@ fn two_spellings_that_differ_in_a_sign_are_a_doubt() {
 }
 
 #[test]
-fn the_same_file_or_content_twice_is_a_doubt() {
-    let other = TABLE.replace("600", "601");
-    assert_doubt(
-        files(&[TABLE.into(), gzip(&other), gzip(TABLE)]),
-        Cause::DuplicateFile,
-        "same content",
-    );
-    assert_clean(files(&[TABLE, &other]), 6);
-
-    let path = file(&folder("files_twice"), "a.csv", "");
-    for second in [TABLE, &other] {
-        let mut twice = files(&[TABLE, second]);
-        twice.paths = [(&path).into(), path.replace("a.csv", "./a.csv").into()].into();
-        assert_doubt(twice, Cause::DuplicateFile, "same file");
-    }
-}
-
-#[test]
 fn a_parser_tells_its_files_and_their_digests() {
     let mut single = files(&[gzip("[]")]);
     single.takes_digests = true;
@@ -368,10 +350,10 @@ fn a_parser_tells_its_files_and_their_digests() {
         panic!("expected one file")
     };
     assert_eq!(
-        json::hex(&file.digest),
+        json::hex(&file.digest.unwrap()),
         "4f53cda18c2baa0c0354bb5f9a3ecbe5ed12ab4d8e11ba873c2f11161202b945"
     );
-    assert_eq!((file.bytes, file.records, parser.file_index()), (2, 0, 0));
+    assert_eq!((file.records, parser.file_index()), (0, 0));
 
     let (parser, _) = read(files(&[TABLE, "payee,amount\na,1\n"])).unwrap();
     assert_eq!(

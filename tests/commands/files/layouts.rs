@@ -2,6 +2,9 @@
 
 use super::{Desk, gzip};
 use crate::common::{as_powershell_saves, assert_has, content, pasc};
+use pasc_job::read::{Records, Stream};
+use pasc_traces::options::{Options, Text};
+use std::io::{Cursor, Read};
 
 const FIELDS: &str = "payee_name: text, amount: Decimal";
 const BODIES: &str = "{\"payee_name\": \"Café, Nord\", \"amount\": 1234.35}\n{\"payee_name\": \"007\", \"amount\": -0.29}";
@@ -229,7 +232,7 @@ fn several_files_run_in_a_row_and_convert_to_one_trace() {
     let desk = Desk::echo("several", FIELDS);
     desk.write("a.csv", CSV);
     desk.write("b.csv", "amount;payee name\n1,5;b\n");
-    desk.write("c.json", SECOND);
+    desk.write("c.json", SECOND.replace("007", "008"));
     let direct = desk.must("run main.pascb --as Row --trace a.csv b.csv c.json");
     assert_has(direct.summary(), "handled 4,");
     for trace in ["all.jsonl", "all.frames"] {
@@ -243,7 +246,7 @@ fn several_files_run_in_a_row_and_convert_to_one_trace() {
     }
     desk.write("all.jsonl.gz", gzip(desk.text("all.jsonl")));
     assert_has(
-        desk.must("run main.pascb --trace all.frames --trace all.jsonl.gz")
+        desk.must("run main.pascb --trace all.frames --trace all.jsonl.gz --count all.jsonl.gz")
             .summary(),
         "handled 8,",
     );
@@ -302,4 +305,31 @@ fn another_format_or_delimiter_is_named() {
         &changed.err,
         "it has `,` between its columns, but `--delimiter`",
     );
+}
+
+#[test]
+fn a_refusal_does_not_depend_on_where_a_read_stops() {
+    let failure = pasc_traces::FAILURE_LINE;
+    for (text, is_read) in [
+        ("\n\0a\n".to_owned(), false),
+        (format!("{failure}a\n"), true),
+    ] {
+        let (first, rest) = text.split_at(text.find('\n').unwrap() + 1);
+        for pieces in [[first, rest], [&text, ""]] {
+            let [first, rest] = pieces.map(|piece| Cursor::new(piece.to_owned()));
+            let stream = Stream::new(Box::new(first.chain(rest))).unwrap();
+            let options = Options {
+                text: Some(Text::Lines),
+                ..Options::default()
+            };
+            let read_all = |mut records: Records| loop {
+                match records.read(|_| ()) {
+                    Ok(Some(())) => {}
+                    end => break end.is_ok(),
+                }
+            };
+            let records = Records::open("input", stream, &options, None);
+            assert_eq!(records.is_ok_and(read_all), is_read, "{pieces:?}");
+        }
+    }
 }

@@ -417,3 +417,24 @@ fn a_sample_with_balances_or_subtotals_gives_only_its_payments() {
         assert_eq!(project.must("run --output csv").out, read);
     }
 }
+
+#[test]
+fn a_sample_says_what_identifies_its_records() {
+    let settings = |name, sample: &str| project(name, sample, "", &[]).text("pasc.toml");
+    let ids = settings("sample_key", "Transaction ID,amount\na1,5\na2,5\n");
+    assert_has(&ids, "key = \"Transaction ID\"");
+    let equal = settings(
+        "sample_equal",
+        &format!("item,cents\n{}", "tea,3\n".repeat(4)),
+    );
+    assert_has(&equal, "overlap = \"count\"");
+    let neither = settings("sample_no_key", "customer_id,id,cents\n1,7,5\n2,7,5\n");
+    assert!(!neither.contains("key =") && !neither.contains("overlap ="));
+
+    let project = project("sample_width", "2030-01-14,a,5\n2030-01-15,b,6\n", "", &[]);
+    project.write("wider.csv", "2030-01-16,c,1,7\n");
+    assert_has(
+        &project.pasc("run --trace wider.csv").err,
+        "it has 4 columns",
+    );
+}

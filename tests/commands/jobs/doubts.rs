@@ -276,7 +276,7 @@ fn a_doubt_can_be_allowed_for_one_file_or_line() {
     let desk = Desk::job(
         "narrow_doubts",
         &program,
-        "[input.rows]\nfile = '*.csv'\nas = 'Row'\ntime-field = 'at'\n",
+        "[input.rows]\nfile = '*.csv'\nas = 'Row'\ntime-field = 'at'\noverlap = 'count'\n",
     );
     for (cause, row, code) in [
         ("malformed", "2030-01-05,x", 5),

@@ -7,6 +7,7 @@ mod ending;
 mod file;
 mod layouts;
 mod order;
+mod overlaps;
 mod patterns;
 mod results;
 mod safety;

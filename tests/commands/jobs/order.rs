@@ -75,10 +75,17 @@ fn files_are_sorted_together_and_equal_times_keep_their_order() {
 
 #[test]
 fn an_input_without_times_does_not_move_the_clock() {
-    let desk = desk("untimed", &[("table.csv", "t@9"), ("rows.csv", "a@3 b@4")]);
+    let desk = desk(
+        "untimed",
+        &[
+            ("table.csv", "t@9"),
+            ("rows.csv", "a@3 b@4"),
+            ("more.csv", "u@9"),
+        ],
+    );
     for keys in [TIMED, SORTED] {
-        let inputs = [("table.csv", ""), ("rows.csv", keys), ("table.csv", "")];
-        assert_eq!(seen(&desk, &inputs), "start@3 t@3 a@3 b@4 t@4");
+        let inputs = [("table.csv", ""), ("rows.csv", keys), ("more.csv", "")];
+        assert_eq!(seen(&desk, &inputs), "start@3 t@3 a@3 b@4 u@4");
     }
 }
 

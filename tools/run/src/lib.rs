@@ -22,3 +22,4 @@ pub mod snapshots;
 mod state;
 pub mod test;
 pub mod trace;
+pub mod upgrade;

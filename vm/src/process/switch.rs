@@ -113,10 +113,33 @@ impl<M: Mode> Process<M> {
         program: Verified,
         options: &Options,
     ) -> Result<Option<Vec<u8>>, RecoverError> {
+        self.prepare(program, options, &[], IN_PLACE_INSTRUCTIONS)
+    }
+
+    /// Gives the variables with these indices their initial values.
+    pub fn reset(&mut self, options: &Options, variables: &[usize]) -> Result<(), RecoverError> {
+        let program = self.program().clone();
+        let program = Verified::unchecked(&program);
+        let record = self.prepare(program, options, variables, u64::MAX)?;
+        let full = || RecoverError::Upgrade(vec!["the state is full".to_owned()]);
+        self.switch(program, options, record.ok_or_else(full)?)
+            .map(drop)
+    }
+
+    fn prepare(
+        &mut self,
+        program: Verified,
+        options: &Options,
+        fresh_variables: &[usize],
+        instructions: u64,
+    ) -> Result<Option<Vec<u8>>, RecoverError> {
         let mut new = self.successor(program, options)?;
-        let plans = plans(new.gate.parts().0, |side| {
+        let mut plans = plans(new.gate.parts().0, |side| {
             types_of(&self.gate.parts().0[side])
         })?;
+        plans
+            .iter_mut()
+            .for_each(|it| it.leave_behind(fresh_variables));
         if plans.iter().any(|it| it.spare_words_in_place().is_none()) {
             return Ok(None);
         }
@@ -126,7 +149,7 @@ impl<M: Mode> Process<M> {
                 .map_err(|stop| refusal.explain(stop, &mut new))?;
         }
         new.set_limits(&Limits {
-            instructions: IN_PLACE_INSTRUCTIONS,
+            instructions,
             temporary_words: u32::MAX.into(),
             ..options.limits
         });

@@ -6,7 +6,7 @@
 
 use super::instructions::{Instruction, Kind, OperandValue, Word};
 use super::types::{Type, TypeId, TypeTable};
-use super::{HandlerKind, Program, Region, verify};
+use super::{Handler, HandlerKind, Program, Region, verify};
 use std::collections::BTreeSet;
 
 /// No declared record has this name, because it begins in lower case.
@@ -144,7 +144,7 @@ impl Program {
     }
 
     /// The indices of the variables that a region reads or writes, also through functions.
-    pub(crate) fn variables_used(&self, region: Region) -> BTreeSet<usize> {
+    pub fn variables_used(&self, region: Region) -> BTreeSet<usize> {
         let count = self.types.fields(self.state_record).len();
         let operands = self
             .reachable(region)
@@ -160,6 +160,13 @@ impl Program {
             _ => None,
         });
         variables.collect()
+    }
+
+    /// The indices of the variables that a handler may write.
+    pub fn variables_written(&self, handler: &Handler) -> BTreeSet<usize> {
+        let mut variables = self.variables_used(handler.body);
+        variables.retain(|it| verify::is_written_by(self, handler, *it as u32));
+        variables
     }
 }
 
@@ -199,7 +206,11 @@ impl Step {
         let function = self.body.and_then(|body| program.function_at(body.start));
         let is_written = |variable: &usize| match function {
             Some(function) => function.effects.writes.contains(&(*variable as u32)),
-            None => verify::is_written_by(program, HandlerKind::Upgrade, *variable as u32),
+            None => (program
+                .handlers
+                .iter()
+                .find(|it| it.kind == HandlerKind::Upgrade))
+            .is_none_or(|it| verify::is_written_by(program, it, *variable as u32)),
         };
         let variables = program.types.fields(program.state_record);
         self.uses(program)

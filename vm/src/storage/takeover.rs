@@ -21,6 +21,8 @@ pub(crate) struct Takeover {
     pub(crate) plan: Plan,
     pub(crate) old: Schema,
     new: Schema,
+    /// Whether a variable that both have starts from its initial value.
+    leaves_behind: bool,
 }
 
 fn variable(schema: &Schema, index: usize) -> Result<Place, Stop> {
@@ -43,7 +45,15 @@ impl Takeover {
             new: Schema::with(program, plan.lineage.clone()),
             plan,
             old,
+            leaves_behind: false,
         })
+    }
+
+    /// Lets the new variables with these indices keep their initial values.
+    pub(crate) fn leave_behind(&mut self, variables: &[usize]) {
+        self.plan.carried.retain(|it| !variables.contains(&it.to));
+        self.leaves_behind = !variables.is_empty();
+        self.plan.converts |= self.leaves_behind;
     }
 
     /// The spare words that are left if the new variables take the place of the old ones. `None` if they do not fit.
@@ -52,7 +62,9 @@ impl Takeover {
     }
 
     pub(crate) fn keeps_words(&self) -> bool {
-        self.old.identity() == self.new.identity() && self.plan.runs.is_empty()
+        self.old.identity() == self.new.identity()
+            && self.plan.runs.is_empty()
+            && !self.leaves_behind
     }
 
     pub(crate) fn takes_variables(&self) -> bool {

@@ -2,6 +2,7 @@
 
 mod malformed;
 
+use crate::identity::digest::{Converted, Digester};
 use crate::read::records::{Malformed, Scanned, Wanted};
 use malformed::MalformedAs;
 use pasc_traces::convert::{Context, Origin, Typed, missing};
@@ -55,6 +56,7 @@ pub(crate) struct Messages<'p> {
     first_ordinal: u64,
     count: u64,
     body: Vec<u8>,
+    pub(crate) digester: Option<Box<Digester>>,
     /// The records whose type has no message.
     pub(crate) unknown: u64,
     unknown_types: BTreeMap<String, u64>,
@@ -139,6 +141,7 @@ impl<'p> Messages<'p> {
             first_ordinal: pasc_traces::jsonl::first_ordinal(whose.program),
             count: 0,
             body: Vec::new(),
+            digester: None,
             unknown: 0,
             unknown_types: BTreeMap::new(),
             last_unknown: String::new(),
@@ -274,6 +277,16 @@ impl<'p> Messages<'p> {
             let name = program.types.name(message);
             phrase!("{name}{}", mismatch.0)
         })?;
+        if let Some(digester) = &mut self.digester {
+            let converted = Converted {
+                types: &program.types,
+                message,
+                time,
+                sender: &sender,
+                body: &self.body,
+            };
+            digester.take_record(rules, fields, &converted)?;
+        }
         self.wrap(message, time, &sender, input)?;
         Ok(true)
     }
@@ -282,6 +295,9 @@ impl<'p> Messages<'p> {
     pub(crate) fn malformed_input(&mut self, rules: &Rules, record: Malformed) -> Option<Record> {
         let malformed_as = self.malformed_as.as_mut()?;
         let message = malformed_as.message;
+        if let Some(digester) = &mut self.digester {
+            digester.take_text(&record.text);
+        }
         let file = &rules.provenance.borrow().file;
         self.body.clear();
         malformed_as.push_body(self.whose.program, file, record, &mut self.body)?;

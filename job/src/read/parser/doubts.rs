@@ -1,6 +1,7 @@
 //! Collects the doubts about a parser's files.
 
 use super::{FinishedFile, Parser, PresentFile, Source};
+use crate::identity::shapes::Shape;
 use crate::read::odd_rows::{self, OddRow};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
@@ -78,15 +79,29 @@ impl Parser<'_> {
             self.doubts
                 .extend(rules.moved_dates(&self.messages.clock, name));
         }
-        if let Some(digest) = self.present.tally.lock().digest() {
-            let records = self.records - self.present.records_before;
-            let file = FinishedFile {
-                digest,
-                bytes,
-                records,
-            };
-            self.doubts.extend(self.finished.push(file, name));
-        }
+        let (tally, records) = (
+            self.present.tally.lock(),
+            self.records - self.present.records_before,
+        );
+        let table = match &self.source {
+            Some(Source::Foreign(found)) if records > 0 => found.table(),
+            _ => None,
+        };
+        let has_footer = self.files.options.table.footer.is_some();
+        self.finished.push(FinishedFile {
+            digest: tally.digest(),
+            records,
+            outline: self
+                .messages
+                .digester
+                .as_mut()
+                .map(|it| it.end_file())
+                .unwrap_or_default(),
+            shape: table.map(|(_, columns)| Shape {
+                columns: columns.to_vec(),
+                ends_with_break: (!has_footer).then_some(!tally.ends_inside_line),
+            }),
+        });
     }
 }
 

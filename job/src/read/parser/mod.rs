@@ -9,13 +9,13 @@ mod foreign;
 
 pub use finished::FinishedFile;
 
+use crate::identity::digest::Digester;
 use crate::read::Records;
 use crate::read::intake::{self, Opener};
 use crate::read::messages::Messages;
 use crate::read::odd_rows::{OddRow, OddRows};
 use crate::read::stream::Stream;
 use crate::read::tally::{SharedTally, Tally};
-use finished::Finished;
 use pasc_traces::bytes::window::Window;
 use pasc_traces::doubt::Doubt;
 use pasc_traces::frames::{self, Frames};
@@ -61,8 +61,10 @@ pub struct Files {
     pub open: Opener,
     /// `@file` is the path without this prefix, so that results do not depend on the working directory.
     pub folder: PathBuf,
-    /// Whether even a single file is hashed, for [`Parser::finished_files`].
+    /// Whether each file is hashed, for [`Parser::finished_files`].
     pub takes_digests: bool,
+    /// Whether each record gets a digest.
+    pub identifies: bool,
 }
 
 impl Files {
@@ -73,6 +75,7 @@ impl Files {
             open: Arc::new(intake::open),
             folder: PathBuf::new(),
             takes_digests: false,
+            identifies: false,
         }
     }
 }
@@ -138,7 +141,7 @@ pub struct Parser<'p> {
     is_malformed: bool,
     doubts: VecDeque<Doubt>,
     present: PresentFile,
-    finished: Finished,
+    finished: Vec<FinishedFile>,
 }
 
 #[derive(Default)]
@@ -164,7 +167,7 @@ enum Source {
 
 impl<'p> Parser<'p> {
     /// Another system's records go to the first process.
-    pub fn open(mut files: Files, processes: Vec<Whose<'p>>) -> Result<Parser<'p>, Unusable> {
+    pub fn open(files: Files, processes: Vec<Whose<'p>>) -> Result<Parser<'p>, Unusable> {
         // A mistyped name should not come to light only after the files before it have run.
         for path in files
             .paths
@@ -176,7 +179,6 @@ impl<'p> Parser<'p> {
                 .map_err(|error| Unusable::read(path.display(), &error))?;
             pasc_traces::inputs::note(path);
         }
-        files.takes_digests |= files.paths.len() > 1;
         let rules = Vec::from_iter(
             processes
                 .iter()
@@ -202,8 +204,12 @@ impl<'p> Parser<'p> {
             is_malformed: false,
             doubts: VecDeque::new(),
             present: PresentFile::default(),
-            finished: Finished::default(),
+            finished: Vec::new(),
         };
+        let files = &parser.files;
+        parser.messages.digester = files
+            .identifies
+            .then(|| Digester::new(&files.options).into());
         parser.open_next()?;
         Ok(parser)
     }
@@ -225,9 +231,6 @@ impl<'p> Parser<'p> {
             may_be_empty: !self.files.options.is_foreign() && is_null_device(&path),
             ..PresentFile::default()
         };
-        if self.files.takes_digests {
-            self.doubts.extend(self.finished.start(&path, &name));
-        }
         if let Some(Source::Foreign(finished)) = self.source.replace(source) {
             self.notes.extend(finished.notes());
         }
@@ -344,9 +347,15 @@ impl<'p> Parser<'p> {
         self.is_malformed
     }
 
-    /// The files that were read to their end. A single file is listed only with [`Files::takes_digests`].
+    /// The files that were read to their end.
     pub fn finished_files(&self) -> &[FinishedFile] {
-        &self.finished.files
+        &self.finished
+    }
+
+    /// It has the digest of the last record, with [`Files::identifies`].
+    #[inline]
+    pub(crate) fn digester(&self) -> Option<&Digester> {
+        self.messages.digester.as_deref()
     }
 
     /// Whether the present file is a gzip archive, whose checksum comes only at its end.
@@ -370,7 +379,13 @@ impl<'p> Parser<'p> {
     pub(crate) fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
         let step = match self.source {
             Some(Source::Foreign(_)) => self.step_foreign(record)?,
-            _ => self.step_in_trace(record)?,
+            _ => {
+                let step = self.step_in_trace(record)?;
+                if let (Step::Record(..), Some(digester)) = (&step, &mut self.messages.digester) {
+                    digester.take_frame(record.time, &record.frame);
+                }
+                step
+            }
         };
         Ok(match step {
             Step::Record(index, ()) => {

@@ -118,7 +118,7 @@ impl Table {
             header: None,
             longest_name: None,
             least_header_bytes: 0,
-            width: Width::new(options.table.has_short_rows),
+            width: Width::new(&options.table),
             quotes: Quotes::default(),
             markers: None,
             line: 0,
@@ -182,6 +182,9 @@ impl Table {
         if self.names.is_empty() {
             self.names = (0..self.cells.iter().len()).map(numbered).collect();
             self.width.columns = self.names.len();
+            self.width
+                .check_first(&self.name)
+                .map_err(Problem::Broken)?;
         }
         if let Err(expected) = self.width.check(&self.cells, self.line) {
             return Err(self.wrong_width(expected));

@@ -3,8 +3,11 @@
 //! Some programs end every row with a delimiter, but not the header. So a row may have more cells than the header, if those are empty
 //! and the other rows agree. A single such row more likely has a value with a delimiter in it, which has shifted the later cells.
 
+use super::TableOptions;
 use super::cells::Cells;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::phrase::option;
+use pasc_traces::{Unusable, phrase};
 
 #[derive(Default)]
 pub(super) struct Width {
@@ -13,6 +16,7 @@ pub(super) struct Width {
     /// The columns up to the last one that has a name.
     pub(super) named: usize,
     allows_short_rows: bool,
+    required: Option<u64>,
     /// The cells of the first row.
     pub(super) first: Option<usize>,
     /// Whether a row has ended with a value, rather than with a delimiter.
@@ -24,11 +28,25 @@ pub(super) struct Width {
 }
 
 impl Width {
-    pub(super) fn new(allows_short_rows: bool) -> Width {
+    pub(super) fn new(options: &TableOptions) -> Width {
         Width {
-            allows_short_rows,
+            allows_short_rows: options.has_short_rows,
+            required: options.width,
             ..Width::default()
         }
+    }
+
+    /// Without a header, only their number shows that the columns have changed.
+    pub(super) fn check_first(&self, file: &str) -> Result<(), Unusable> {
+        let found = self.columns;
+        let Some(required) = self.required.filter(|it| *it != found as u64) else {
+            return Ok(());
+        };
+        let text = phrase!(
+            "it has {found} columns, but {} says {required}; check which column has each field now",
+            option("width")
+        );
+        Err(Unusable::file(file, text))
     }
 
     /// The error is the expected number of cells.

@@ -16,12 +16,15 @@ use std::io::{self, BufRead, ErrorKind, Read};
 pub(crate) const MAX_JSON_BYTES: usize = 1 << 28;
 /// How many bytes are taken from the input at once.
 const PIECE_BYTES: usize = 1 << 16;
+const FIRST_BYTES: usize = 2;
 /// Room for a piece after decoding.
 const ROOM_BYTES: usize = 2 * PIECE_BYTES;
 
 /// Decoded bytes that were read and not yet skipped.
 pub struct Window {
     decoder: Decoder,
+    /// The start of the input, which shows whether it is text.
+    first: Vec<u8>,
     /// The bytes that were skipped and dropped.
     dropped: u64,
     /// Whether the first line has ended with a bare `\n`. If so, `returns` has the offset and the spelling of each other ending.
@@ -45,6 +48,7 @@ impl Default for Window {
     fn default() -> Window {
         Window {
             decoder: UTF_8.new_decoder(),
+            first: Vec::new(),
             dropped: 0,
             is_unix: None,
             returns: VecDeque::new(),
@@ -220,7 +224,9 @@ impl Window {
             &mut self.bytes,
         );
         input.consume(used);
-        if self.dropped == 0 && starts_with_zero(&self.bytes) {
+        let lacking = FIRST_BYTES - self.first.len();
+        self.first.extend(self.bytes[held..].iter().take(lacking));
+        if lacking > 0 && starts_with_zero(&self.first) {
             let problem = phrase!(
                 "it starts with a zero byte, so it is not text; UTF-16 without a byte order mark needs {} or `utf-16be`",
                 setting("encoding", "utf-16le")

@@ -76,20 +76,30 @@ impl Path {
         Ok(member.map(|member| fields.value(member)))
     }
 
-    /// The value and its text, which the setting `key` needs in every record.
+    /// The value that the setting `key` needs in every record, although it may be empty.
+    pub fn require_member<'r, 't>(
+        &mut self,
+        fields: &Fields<'r, 't>,
+        key: &str,
+        clash: &Clash,
+    ) -> Result<Value<'r, 't>, Phrase> {
+        self.find(fields, clash)?.ok_or_else(|| {
+            let (name, found) = (cited(&self.text), listed(&fields.members()));
+            phrase!(
+                "there is no field {name} for {}; the record has {found}",
+                option(key)
+            )
+        })
+    }
+
+    /// The same with its text, which must not be empty.
     pub fn require<'r, 't>(
         &mut self,
         fields: &Fields<'r, 't>,
         key: &str,
         clash: &Clash,
     ) -> Result<(Value<'r, 't>, Cow<'t, str>), Phrase> {
-        let Some(value) = self.find(fields, clash)? else {
-            let (name, found) = (cited(&self.text), listed(&fields.members()));
-            return Err(phrase!(
-                "there is no field {name} for {}; the record has {found}",
-                option(key)
-            ));
-        };
+        let value = self.require_member(fields, key, clash)?;
         let text = value.raw.text()?;
         if value.raw.is_null() || text.is_empty() {
             let name = cited(&self.text);

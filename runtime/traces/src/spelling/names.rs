@@ -7,7 +7,7 @@ fn essence(name: &str) -> impl Iterator<Item = char> {
 }
 
 /// A text that is the same for names that are [`alike`].
-pub(crate) fn folded(name: &str) -> String {
+pub fn folded(name: &str) -> String {
     essence(name).collect()
 }
 

@@ -27,10 +27,10 @@ fn going_back_one_run_lets_a_corrected_file_count() {
         &desk.must("run").err,
         "wrote totals-0002.csv, out/count.jsonl, books.state",
     );
-    desk.pay("in/3.csv", "bob,2");
+    desk.pay("in/3.csv", "bob,4");
     desk.must("run");
     assert_has(&desk.text("totals-0002.csv"), "bob,3.00");
-    assert_has(&desk.text("totals-0003.csv"), "bob,5.00");
+    assert_has(&desk.text("totals-0003.csv"), "bob,7.00");
 
     // The same bytes again, as after a kill between the renames.
     desk.copy("books.state.previous", "books.state");

@@ -1,4 +1,4 @@
-//! No file counts twice.
+//! Which files a run with a state reads.
 
 use super::*;
 use crate::commands::files::gzip;
@@ -33,10 +33,10 @@ fn a_known_file_is_skipped_however_it_is_named_or_packed() {
     );
     desk.write("in/1.csv.gz", gzip(PAYMENTS));
     desk.remove("in/1.csv");
-    desk.pay("in/3.csv", "bob,2");
+    desk.pay("in/3.csv", "bob,4");
     let ran = desk.must("run --trace ./in/1.csv.gz in/../in/2.csv in/3.csv");
     assert_has(&ran.err, "skipped 2 files");
-    assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.80\nbob,5.00\n");
+    assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.80\nbob,7.00\n");
 
     // Renaming the input must not make its files new.
     desk.set(&format!(
@@ -67,18 +67,15 @@ fn known_content_never_counts_again() {
     desk.write("in/2.csv", gzip(PAYMENTS));
     desk.pay("in/3.csv", "bob,1");
     desk.pay("in/4.csv", "bob,1");
-    desk.changes_nothing(
-        "run",
-        1,
-        &["in/2.csv has the same content as in/1.csv in run 1"],
-    );
+    let places = "in/2.csv:2: this record has already counted, from in/1.csv in run 1";
+    desk.changes_nothing("run", 1, &[places, "Pay { who: \"ann\", amount: 1.5 }"]);
     let ran = desk.must("run --allow copied-file");
-    assert_has(&ran.err, "in/4.csv has the same content as in/3.csv");
+    assert_has(&ran.err, "in/4.csv has all records of in/3.csv");
     assert_eq!(desk.rows(), 4);
 
     assert_has(
         &piped(&desk, PAYMENTS, &[]).err,
-        "stdin has the same content",
+        "stdin:2: this record has already counted",
     );
     for (text, code, rows) in [
         ("eve,1", 0, 5),
@@ -104,7 +101,7 @@ fn a_file_that_was_only_saved_again_is_a_copy() {
         format!("\u{feff}{PAYMENTS}"),
     ] {
         desk.write("in/1.csv", text);
-        desk.changes_nothing("run", 1, &["copied-file"]);
+        desk.changes_nothing("run", 1, &["already counted"]);
     }
 }
 
@@ -121,13 +118,72 @@ fn a_known_name_needs_a_setting_and_must_not_just_grow() {
     desk.must("run");
     for grown in ["eve,1\neve,2", "eve,2\neve,1"] {
         desk.pay("in/1.csv", grown);
-        desk.changes_nothing("run", 1, &["has only grown since run 2", "grown-file"]);
+        desk.changes_nothing("run", 1, &["from in/1.csv in run 2"]);
     }
     desk.write("in/1.csv", PAYMENTS);
     desk.changes_nothing("run", 1, &["nothing new"]);
     desk.pay("in/1.csv", "eve,2\neve,3");
     desk.must("run");
     assert_eq!(desk.rows(), 6);
+}
+
+#[test]
+fn a_file_can_grow_under_its_name() {
+    let desk = Desk::books("grown");
+    desk.write("in/1.csv", PAYMENTS.replace('\n', "\r\n"));
+    desk.changes_nothing("run", 1, &["nothing new"]);
+    desk.pay("in/1.csv", "bob,2\nann,0.3\nbob,2\nann,1.50");
+    assert_has(&desk.must("run").err, "skipped 3 known records in in/1.csv");
+    desk.pay("in/1.csv", "bob,2\nann,0.3\neve,1\nann,1.50");
+    desk.changes_nothing("run", 1, &["changed-file"]);
+    desk.must("run --allow changed-file");
+    assert_eq!(desk.rows(), 5);
+}
+
+#[test]
+fn an_input_may_be_quiet_unless_it_is_required_or_repeats() {
+    let desk = Desk::books("quiet");
+    let set = |key: &str| {
+        let card = format!("[input.card]\nfile = 'card/*.csv'\nas = 'Pay'\n{key}\n");
+        desk.set(&format!("{BOOKS}{card}{OUTPUTS}"));
+    };
+    desk.pay("in/2.csv", "bob,1");
+    set("repeats = true");
+    desk.changes_nothing("run", 5, &["no file matches"]);
+    set("required = true");
+    desk.changes_nothing("run", 1, &["quiet-input"]);
+    set("");
+    assert_has(
+        &desk.must("run").err,
+        "the input `card` has no file for `card/*.csv`",
+    );
+    desk.make_folder("card");
+    desk.pay("card/1.csv", "eve,1");
+    assert_has(
+        &desk.must("run").err,
+        "the input `pay` has nothing new in `in/*`",
+    );
+}
+
+#[test]
+fn digests_are_taken_again_after_a_change() {
+    let desk = Desk::books("relearn");
+    desk.set(&format!("{BOOKS}overlap = 'skip'\n{OUTPUTS}"));
+    desk.pay("in/2.csv", "bob,2\neve,1");
+    desk.must("run");
+    desk.write(
+        "main.pasc",
+        SUMS.replace("Pay { who: text,", "Pay { who: text, line: int = 0,"),
+    );
+    desk.set(&format!(
+        "{BOOKS}overlap = 'skip'\ncolumn = {{ line = '@line' }}\n{OUTPUTS}"
+    ));
+    desk.pay("in/3.csv", "eve,1\nbob,2\nbob,2");
+    desk.remove("in/1.csv");
+    desk.changes_nothing("run", 1, &["unlearned-file", "in/1.csv"]);
+    desk.write("in/old.csv.gz", gzip(PAYMENTS));
+    desk.must("run");
+    assert_eq!(desk.rows(), 5);
 }
 
 #[test]

@@ -1,8 +1,10 @@
 //! Jobs that carry their state from one run to the next.
 
+mod circumstances;
 mod commit;
 mod continuity;
 mod files;
+mod model;
 mod refusals;
 mod versions;
 

@@ -11,7 +11,10 @@ fn five_days_of_books() {
     let day = |name: &str, rows: &str| {
         desk.write(
             &format!("exports/{name}.csv"),
-            format!("Account,Amount\n{rows}"),
+            format!(
+                "Account,Amount,Booked\n{}",
+                rows.replace('\n', &format!(",{name}\n"))
+            ),
         )
     };
     desk.must("run --new-state --trace exports/2030-01-02.csv");
@@ -85,7 +88,7 @@ fn a_changed_program_needs_a_migration_where_a_service_would() {
     desk.write("main.pasc", migrated("old.rows"));
     desk.changes_nothing("run --dry-run", 0, &["ran `migration 1 rename`"]);
     desk.must("run");
-    desk.pay("in/3.csv", "bob,2");
+    desk.pay("in/3.csv", "bob,4");
     assert!(!desk.must("run").err.contains("migration"));
     assert_eq!(desk.text("out/count.jsonl"), "{\"rows\": 5}\n");
 
@@ -103,4 +106,60 @@ fn a_state_of_the_first_format_opens() {
     desk.pay("in/2.csv", "bob,1");
     assert_has(&desk.must("run").err, "skipped 1 file");
     assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.80\nbob,3.00\n");
+}
+
+#[test]
+fn a_state_of_the_first_format_learns_its_records() {
+    let first = include_bytes!("format-1.state");
+    let (grown, saved) = (format!("{PAYMENTS}eve,1\n"), PAYMENTS.replace('\n', "\r\n"));
+    let newest_first = PAYMENTS.replace("amount\n", "amount\neve,1\n");
+    for (file, text, rows) in [
+        ("in/1.csv", PAYMENTS, 4),
+        ("in/1.csv", &newest_first, 5),
+        ("in/0.csv", &grown, 5),
+        ("in/0.csv", &saved, 4),
+    ] {
+        let desk = Desk::books("first_format_records");
+        desk.set(&format!("{BOOKS}overlap = 'skip'\n{OUTPUTS}"));
+        desk.write("books.state", first);
+        desk.remove("in/1.csv");
+        desk.write(file, text);
+        desk.pay("in/2.csv", "bob,2\nbob,1");
+        desk.must("run");
+        assert_eq!(desk.rows(), rows, "{file}: {text}");
+        assert_eq!(desk.bytes("books.state.previous")[..8], first[..8]);
+    }
+    let desk = Desk::books("first_format_gone");
+    desk.write("books.state", first);
+    desk.pay("in/1.csv", "bob,1");
+    desk.changes_nothing("run --allow changed-file", 1, &["has changed since run 1"]);
+    desk.remove("in/1.csv");
+    desk.pay("in/2.csv", "bob,1");
+    assert_has(
+        &desk.must("run").err,
+        "1 file that this job no longer finds: in/1.csv",
+    );
+    desk.write("in/3.csv", PAYMENTS);
+    desk.changes_nothing("run", 1, &["already counted"]);
+}
+
+#[test]
+fn a_table_does_not_silently_drop_what_the_first_format_has_kept() {
+    let desk = Desk::books("first_format_table");
+    desk.write("books.state", include_bytes!("format-1.state"));
+    desk.write(
+        "main.pasc",
+        format!("{SUMS}message Day {{ who: text }}\non Day {{}}\n"),
+    );
+    let table = "[input.table]\nfile = 'table.csv'\nas = 'Pay'\nrepeats = true\n";
+    desk.set(&format!(
+        "{}{table}{OUTPUTS}",
+        BOOKS.replace("'Pay'", "'Day'")
+    ));
+    desk.pay("table.csv", "ann,1");
+    desk.pay("in/2.csv", "eve,1");
+    desk.changes_nothing("run", 1, &["`totals`", "1 row", "dropped-entries"]);
+    desk.pay("table.csv", "ann,1\nbob,1");
+    desk.must("run");
+    assert_eq!(desk.rows(), 2);
 }

@@ -4,7 +4,7 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::target::Target;
 use pasc_host::guard::Damaged;
-use pasc_job::state::{self, format};
+use pasc_job::state;
 use pasc_traces::dump_line;
 use pasc_traces::json::{self, Style};
 use pasc_traces::spelling::times;
@@ -58,7 +58,7 @@ fn each_line(
     times::write_for_people(header.time.cast_signed(), &mut time);
     emit(format!(
         "{{\"pasc_state\": {}, \"job\": {}, \"runs\": {}, \"time\": {}}}",
-        format::FORMAT,
+        header.format(),
         quoted(&header.job),
         header.runs,
         quoted(&time)

@@ -227,7 +227,8 @@ impl PresentInput for Schedule<'_> {
             Selector::End => self.is_ending(),
             Selector::Line(..) if self.is_ending() => false,
             Selector::Line(None, wanted) => {
-                line == *wanted && file == shown(&self.plan.reading.sources[0].files[0], "stdin")
+                let first = self.plan.reading.files().next();
+                line == *wanted && first.is_some_and(|first| file == shown(first, "stdin"))
             }
             Selector::Line(Some(name), wanted) => {
                 line == *wanted && Path::new(&file).ends_with(name.trim_start_matches("./"))

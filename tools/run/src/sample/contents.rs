@@ -1,6 +1,7 @@
 //! Reads a whole sample without a program: the shape of its messages, a copy of its first records, and remarks below its table.
 
 use super::footer::{self, Rows};
+use super::repeats::Repeats;
 use super::shape::{Object, Survey};
 use super::{declare, names, open};
 use indexmap::IndexMap;
@@ -28,7 +29,10 @@ pub(super) struct Contents {
     pub(super) records: u64,
     /// The name and text of the copy.
     pub(super) trace: (String, String),
+    /// Those of a table.
+    pub(super) columns: u64,
     pub(super) rows: Rows,
+    pub(super) repeats: Repeats,
     pub(super) remarks: Option<Remarks>,
     /// The values of `--skip-row` for the headings between the rows.
     pub(super) headings: BTreeSet<String>,
@@ -60,6 +64,7 @@ impl Contents {
                 survey.records = contents.records;
                 add(&mut survey, &mut contents.messages, options, &found)?;
                 contents.rows.add(&found);
+                contents.repeats.add(&found);
                 if first.len() < COPIED_RECORDS {
                     first.push(String::from_utf8_lossy(found.text).into_owned());
                 }
@@ -83,6 +88,7 @@ impl Contents {
                 "it has no records from which to work out a message",
             ));
         }
+        contents.columns = records.table().map_or(0, |(_, names)| names.len() as u64);
         contents.trace = copy(&records, options, &first);
         Ok(contents)
     }

@@ -11,6 +11,7 @@ mod layout;
 mod names;
 mod numbers;
 mod order;
+mod repeats;
 mod settings;
 mod shape;
 mod times;
@@ -152,6 +153,10 @@ impl Request<'_> {
         options.recorded.files = args.clone();
         declarations.add_options(&mut options.recorded.files);
         declarations.add_time(&mut options.recorded.files);
+        if args.no_header && !given.table.has_short_rows {
+            options.recorded.files.width.get_or_insert(contents.columns);
+        }
+        contents.repeats.add_options(&mut options.recorded.files);
         let source =
             declarations.source(&self.path.file_name().unwrap_or_default().to_string_lossy());
         let source =
@@ -262,6 +267,12 @@ impl Sample {
         if let Some(text) = self.odd_rows.iter().find_map(|row| row.setting.as_ref()) {
             let option = pasc_traces::phrase::setting("skip-row", text);
             self.notes.push(format!("note: some rows may not be records, but the types were chosen to fit them too; to leave them out, delete the project and create it again with {option}"));
+        }
+        if let ([], [key]) = (&given.key[..], &args.key[..]) {
+            self.notes.push(format!("note: {} seems to identify each record, so the job leaves out those that it knows; see `key` in pasc.toml", cited(key)));
+        }
+        if args.overlap != given.overlap {
+            self.notes.push("note: many rows are equal, so the job counts all rows of each file, and its files must not overlap; see `overlap` in pasc.toml".to_owned());
         }
         if let (None, Some(order)) = (given.order, args.order) {
             let finding = match order {

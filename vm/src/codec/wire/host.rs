@@ -13,6 +13,20 @@ pub fn decode_value(types: &TypeTable, ty: TypeId, body: &[u8]) -> Option<Value>
     cursor.rest.is_empty().then_some(value)
 }
 
+/// The bytes of each field in the body of a record.
+pub fn field_bodies<'a>(
+    types: &'a TypeTable,
+    record: TypeId,
+    body: &'a [u8],
+) -> impl Iterator<Item = &'a [u8]> {
+    let mut cursor = Cursor { rest: body };
+    types.fields(record).iter().map_while(move |field| {
+        let start = cursor.rest;
+        value_from(types, field.ty, &mut cursor)?;
+        Some(&start[..start.len() - cursor.rest.len()])
+    })
+}
+
 fn value_from(types: &TypeTable, ty: TypeId, cursor: &mut Cursor) -> Option<Value> {
     // A type that a fault made a part of itself has no end.
     tick().ok()?;

@@ -24,4 +24,4 @@ mod host;
 
 pub(crate) use decode::decode_body;
 pub(crate) use encode::encode_body;
-pub use host::{decode_value, encode_value};
+pub use host::{decode_value, encode_value, field_bodies};

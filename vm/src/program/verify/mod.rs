@@ -131,12 +131,11 @@ pub fn verify(program: &Program) -> Result<(), Fault> {
     Ok(())
 }
 
-/// Whether the handler of this kind may write a variable, which shows if it fails the check without the right to do so.
-pub(super) fn is_written_by(program: &Program, kind: HandlerKind, variable: u32) -> bool {
+/// Whether a handler may write a variable, which shows if it fails the check without the right to do so.
+pub(super) fn is_written_by(program: &Program, handler: &Handler, variable: u32) -> bool {
     let passes = || {
-        let handler = program.handlers.iter().find(|it| it.kind == kind)?;
         let (part, starts) = (
-            parts(program, handler).ok()?[0],
+            *(parts(program, handler).ok()?.iter()).find(|it| it.region == handler.body)?,
             blocks(&program.code).ok()?,
         );
         let writes = (0..program.types.fields(program.state_record).len() as u32)

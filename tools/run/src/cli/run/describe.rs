@@ -15,8 +15,9 @@ use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 
 /// The settings of a job that a real run may take from the command line.
-const REAL_OPTIONS: [&str; 7] = [
+const REAL_OPTIONS: [&str; 8] = [
     "param",
+    "count",
     "limit",
     "allow",
     "skip-malformed",

@@ -5,11 +5,14 @@ use super::{NodeSupport, SavedState};
 use crate::cli::mode::ModeName;
 use crate::load;
 use crate::run::{Question, reports};
+use crate::upgrade::Findings;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
 use pasc_job::plan::{Delivery, Plan};
 use pasc_job::resume::Start;
+use pasc_job::state::Carried;
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_vm::Program;
 use std::hash::{BuildHasher, RandomState};
 use std::io::IsTerminal;
@@ -89,7 +92,12 @@ pub(super) fn resume(
         Ok::<_, Failed>(both[side].state_places())
     })?;
     if let [Some(first), Some(second)] = places {
-        return pasc_job::resume::open(both.map(|request| &request.job), [first, second], plans);
+        let start =
+            pasc_job::resume::open(both.map(|request| &request.job), [first, second], plans)?;
+        plans
+            .iter_mut()
+            .for_each(|plan| doubt_upgrade(&start, plan));
+        return Ok(start);
     }
     let mut image = None;
     twice_with_files("the saved state", |side| {
@@ -109,4 +117,24 @@ pub(super) fn resume(
         Ok(Some(image.insert(state.into_image()).tail.checksum))
     })?;
     Ok(image.into())
+}
+
+/// Each finding of `pasc check --upgrade` is a doubt. If the program cannot take the state over at all, starting it says so.
+fn doubt_upgrade(start: &Start, plan: &mut Plan) {
+    let is_changed = plan.state.as_ref().is_some_and(Carried::has_new_program);
+    let Some(schema) = is_changed.then(|| start.schema()).flatten() else {
+        return;
+    };
+    let findings = Findings::new(&schema, None, &plan.subjects[0].program, true);
+    let doubts = findings
+        .errors
+        .into_iter()
+        .chain(findings.warnings)
+        .map(|finding| {
+            Doubt::new(
+                Cause::ChangedProgram,
+                format!("the program has changed since the last run: {finding}"),
+            )
+        });
+    plan.reading.doubts.extend(doubts);
 }

@@ -4,7 +4,7 @@ use pasc_job::file::keys;
 use pasc_job::options::settings::Setting;
 
 /// By the start of the line.
-const COMMENTS: [(&str, &str); 17] = [
+const COMMENTS: [(&str, &str); 20] = [
     ("as =", "the message that each record becomes"),
     ("time-field =", "sets `now`"),
     ("records =", "the array that holds the records"),
@@ -21,6 +21,12 @@ const COMMENTS: [(&str, &str); 17] = [
     (
         "no-header =",
         "the first row is data, and the columns are numbered",
+    ),
+    ("width =", "the number of columns that each file must have"),
+    ("key =", "identifies a record, so that none counts twice"),
+    (
+        "overlap = \"count",
+        "equal records in two files are separate",
     ),
     ("symbol =", "may stand beside a number"),
     ("null =", "stands for a missing value"),

@@ -1,6 +1,7 @@
 //! What can be said about an upgrade without running it.
 
-use super::used::{Declarations, Kind};
+mod used;
+
 use pasc_console::exit::Code;
 use pasc_console::report::{count, say};
 use pasc_vm::Program;
@@ -10,27 +11,23 @@ use pasc_vm::program::{HandlerKind, Region, TimerId};
 use pasc_vm::upgrade::{Fate, Loss, Plan, Schema, is_own_variable, listed};
 use pasc_vm::versions::unreadable;
 use std::collections::BTreeSet;
+use used::{Declarations, Kind};
 
 #[derive(Default)]
-pub(super) struct Findings {
+pub struct Findings {
     /// What becomes of each variable, and which code runs.
-    pub(super) text: String,
-    pub(super) warnings: Vec<String>,
-    pub(super) errors: Vec<String>,
+    pub text: String,
+    pub warnings: Vec<String>,
+    pub errors: Vec<String>,
     /// Whether a migration or `on upgrade` runs.
-    pub(super) migrates: bool,
+    pub migrates: bool,
     /// The parameters that these use.
-    pub(super) parameters: BTreeSet<String>,
+    pub parameters: BTreeSet<String>,
 }
 
 impl Findings {
     /// With `has_data`, a rehearsal follows.
-    pub(super) fn new(
-        state: &Schema,
-        old: Option<&Program>,
-        new: &Program,
-        has_data: bool,
-    ) -> Findings {
+    pub fn new(state: &Schema, old: Option<&Program>, new: &Program, has_data: bool) -> Findings {
         let (mut findings, plan) = match Plan::new(state, new) {
             Ok(plan) => (Findings::default(), plan),
             Err(errors) => {
@@ -135,11 +132,11 @@ impl Findings {
         }
     }
 
-    pub(super) fn compare_messages(&mut self, old: &Program, new: &Program) {
+    pub fn compare_messages(&mut self, old: &Program, new: &Program) {
         self.errors.extend(messages(old, new));
     }
 
-    pub(super) fn conclude(mut self) -> Code {
+    pub fn conclude(mut self) -> Code {
         self.warnings.dedup();
         self.warnings
             .iter()

@@ -2,12 +2,8 @@
 //!
 //! Given the other version's source or types, it says what would happen. Given saved data, it also does that, in memory.
 
-mod findings;
-mod used;
-
 use crate::load::{self, Build, service};
 use clap::Args;
-use findings::Findings;
 use pasc_backup::data::{self, Source};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::print;
@@ -15,6 +11,7 @@ use pasc_host::compact::Origin;
 use pasc_host::config::ModeName;
 use pasc_run::cli::assignment;
 use pasc_run::cli::process::{limits, params};
+use pasc_run::upgrade::Findings;
 use pasc_traces::bounded::Bounded;
 use pasc_vm::record::SNAPSHOT_MAGIC;
 use pasc_vm::record::contents::Contents;

@@ -1,0 +1,369 @@
+//! Decides for each record of a run whether it counts.
+//!
+//! Equal records within a file are separate, so the n-th copy of a record is known only if n of them have counted.
+
+use super::digest::{Digest, Outline};
+use super::entries::{Earlier, Entries, MAX_FILES, MAX_RECENT};
+use super::places::{is_pipe, name_of, place_of};
+use super::{Identity, Known, Learned, Origin, Seen, type_stamps};
+use crate::feed::Reading;
+use crate::options::files::{Overlap, Scope};
+use foldhash::{HashMap, HashSet};
+use pasc_traces::doubt::Doubt;
+use pasc_traces::{Problem, Unusable, Whose, shown};
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::path::{Path, PathBuf};
+
+pub(crate) enum Verdict {
+    Count,
+    Skip,
+    /// An equal record has counted, and no setting says what that means.
+    Known(Earlier),
+    /// Another record with its key has counted.
+    Changed(Earlier),
+}
+
+/// How an earlier file relates to the present one.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Relation {
+    /// What it has says nothing about the present file.
+    Separate,
+    /// It is from another input or folder.
+    Unclear,
+    SameSource,
+    /// It is an earlier version of the present file.
+    SameFile,
+}
+
+pub(crate) struct Ledger<'a> {
+    pub(super) reading: &'a Reading,
+    pub(crate) files: Vec<Seen>,
+    pub(crate) entries: Entries,
+    /// Each file of this run by its full path and by what is read from it.
+    by_path: BTreeMap<(PathBuf, u64, Option<String>), usize>,
+    present: Option<Present<'a>>,
+    /// The files that had known records, and how many.
+    pub(super) skipped: Vec<(usize, u64)>,
+}
+
+/// The last of the files, while it is read.
+struct Present<'a> {
+    identity: &'a Identity,
+    is_forced: bool,
+    /// Whether no earlier record can keep one from counting.
+    counts_all: bool,
+    /// Nothing will look for its records.
+    needs_no_entries: bool,
+    /// The rows that another file has as a whole. `None` unless they were looked for in advance.
+    copied: Option<Vec<Range<usize>>>,
+    /// The sum of the digests before each row, and of all.
+    sums: Vec<u64>,
+    /// For the records that have come before: the earlier copies that are left.
+    copies: HashMap<Digest, Vec<(Relation, Earlier)>>,
+    first_entry: usize,
+    counted: u64,
+}
+
+impl<'a> Ledger<'a> {
+    pub(crate) fn new(reading: &'a Reading, known: Option<&Known>) -> Ledger<'a> {
+        Ledger {
+            reading,
+            files: known.map_or(Vec::new(), |known| known.files.clone()),
+            entries: known.map_or_else(Entries::default, |it| Entries::new(it.entries.clone())),
+            by_path: BTreeMap::new(),
+            present: None,
+            skipped: Vec::new(),
+        }
+    }
+
+    pub(crate) fn is_in_file(&self) -> bool {
+        self.present.is_some()
+    }
+
+    /// Starts a file at its first record.
+    #[cold]
+    pub(crate) fn begin(
+        &mut self,
+        [source, file]: [usize; 2],
+        outline: &Outline,
+        whose: &[Whose],
+    ) -> Result<Vec<Doubt>, Problem> {
+        let reading = self.reading;
+        let input = &reading.sources[source];
+        let (identity, path, own) = (&input.identity, &input.files[file], self.files.len());
+        if own == MAX_FILES {
+            return Err(self.too_many("files"));
+        }
+        self.files.push(Seen {
+            name: shown(path, "stdin"),
+            place: place_of(&reading.folder, &name_of(&reading.folder, path)),
+            origin: Origin::ThisRun(source, file),
+            learned: Learned {
+                input: identity.input.clone(),
+                recipe: identity.recipe,
+                columns: Some(outline.columns()),
+                ..Learned::default()
+            },
+        });
+        let (is_forced, counts) = (
+            identity.is_forced(path),
+            identity.overlap == Some(Overlap::Count),
+        );
+        let is_new = || (0..own).all(|it| self.relation(identity, it, own) != Relation::SameFile);
+        let all_count = (reading.sources.iter()).all(|it| it.identity.overlap == identity.overlap);
+        let mut present = Present {
+            identity,
+            is_forced,
+            counts_all: is_forced || counts && (reading.known.is_none() || is_new()),
+            needs_no_entries: counts && all_count && reading.known.is_none(),
+            copied: None,
+            sums: vec![0],
+            copies: HashMap::default(),
+            first_entry: self.entries.recent_count(),
+            counted: 0,
+        };
+        let mut doubts = Vec::new();
+        let whole = path.canonicalize().ok().filter(|_| !is_pipe(path));
+        let key = whole.map(|whole| (whole, identity.recipe, input.options.records.clone()));
+        if let Some(first) = key.and_then(|key| self.by_path.insert(key, own)) {
+            doubts.push(self.duplicate(first));
+            present.copied = Some(Vec::from_iter(std::iter::once(0..usize::MAX)));
+        } else if reading.skips_copies
+            && identity.overlap != Some(Overlap::Skip)
+            && !is_forced
+            && reading.can_reread(path)
+        {
+            let mut sums = vec![0];
+            for digest in reading.digests(source, path, whose)?.0 {
+                add_row(&mut sums, digest);
+            }
+            let copies = self.copied_files(identity, &sums);
+            doubts.extend(copies.iter().map(|(earlier, _)| self.copy(*earlier)));
+            present.copied = Some(copies.into_iter().map(|(_, rows)| rows).collect());
+        }
+        self.present = Some(present);
+        Ok(doubts)
+    }
+
+    /// A line that could not be read has no key, and is left out only if a setting asks for that.
+    #[inline]
+    pub(crate) fn admit(
+        &mut self,
+        digest: Digest,
+        line: u64,
+        is_malformed: bool,
+    ) -> Result<Verdict, Problem> {
+        let Some(present) = &mut self.present else {
+            return Ok(Verdict::Count);
+        };
+        let row = present.sums.len() - 1;
+        add_row(&mut present.sums, digest);
+        let is_copied = (present.copied.iter().flatten()).any(|rows| rows.contains(&row));
+        let verdict = if is_copied {
+            Verdict::Skip
+        } else if present.counts_all || self.entries.with_id(digest).next().is_none() {
+            Verdict::Count
+        } else {
+            match self.compare(digest) {
+                Verdict::Known(_) | Verdict::Changed(_) if is_malformed => Verdict::Count,
+                verdict => verdict,
+            }
+        };
+        if let (Verdict::Count, Some(present)) = (&verdict, &mut self.present) {
+            present.counted += 1;
+            if self.entries.recent_count() == MAX_RECENT {
+                return Err(self.too_many("records"));
+            } else if !present.needs_no_entries {
+                self.entries.push(digest, self.files.len() - 1, line);
+            }
+        }
+        Ok(verdict)
+    }
+
+    #[inline(never)]
+    fn compare(&mut self, digest: Digest) -> Verdict {
+        let Some(mut present) = self.present.take() else {
+            return Verdict::Count;
+        };
+        let (identity, own) = (present.identity, self.files.len() - 1);
+        let least = match identity.overlap {
+            Some(Overlap::Count) => Relation::SameFile,
+            _ => Relation::Unclear,
+        };
+        let related = || {
+            let all = self.entries.with_id(digest);
+            all.map(|(other, at)| (self.relation(identity, at.file as usize, own), other, at))
+                .filter(|(relation, ..)| *relation >= least)
+        };
+        let copies = present.copies.entry(digest).or_insert_with(|| {
+            let is_equal = |other: &Digest, file: usize| {
+                let columns = [file, own].map(|it| self.files[it].learned.columns);
+                *other == digest
+                    || identity.has_key && columns[0] != columns[1] && other.has_message_of(&digest)
+            };
+            let equal = related().filter(|(_, other, at)| {
+                at.file as usize != own && is_equal(other, at.file as usize)
+            });
+            let mut copies = Vec::from_iter(equal.map(|(relation, _, at)| (relation, at)));
+            copies.sort_by_key(|(relation, _)| *relation);
+            copies
+        });
+        let verdict = match copies.pop() {
+            Some((Relation::SameFile, _)) => Verdict::Skip,
+            Some((Relation::SameSource, _)) if identity.overlap.is_some() => Verdict::Skip,
+            Some((_, earlier)) => Verdict::Known(earlier),
+            None if identity.has_key => related()
+                .next()
+                .map_or(Verdict::Count, |(.., at)| Verdict::Changed(at)),
+            None => Verdict::Count,
+        };
+        if copies.is_empty() {
+            copies.shrink_to_fit();
+        }
+        self.present = Some(present);
+        verdict
+    }
+
+    /// How one file relates to a later one, which is of the input with this identity.
+    pub(super) fn relation(&self, identity: &Identity, earlier: usize, later: usize) -> Relation {
+        let (first, second) = (&self.files[earlier], &self.files[later]);
+        if first.learned.input != identity.input {
+            let mut identities = self.reading.sources.iter().map(|it| &it.identity);
+            let other = identities.find(|it| it.input == first.learned.input);
+            return match identity.scope.or(other.and_then(|it| it.scope)) {
+                Some(Scope::Folder | Scope::Input) => Relation::Separate,
+                Some(Scope::Job) => Relation::SameSource,
+                None => Relation::Unclear,
+            };
+        }
+        let (Some(left), Some(right)) = (&first.place, &second.place) else {
+            return Relation::SameSource;
+        };
+        let is_stored = matches!(first.origin, Origin::EarlierRun(_));
+        match identity.scope {
+            _ if is_stored && !identity.reuses_name && left == right => Relation::SameFile,
+            Some(Scope::Input | Scope::Job) => Relation::SameSource,
+            _ if Path::parent(left) == Path::parent(right) => Relation::SameSource,
+            Some(Scope::Folder) => Relation::Separate,
+            None => Relation::Unclear,
+        }
+    }
+
+    /// The longest earlier file that the present one starts with, and the same for its end.
+    fn copied_files(&self, identity: &Identity, sums: &[u64]) -> Vec<(usize, Range<usize>)> {
+        let (own, all) = (self.files.len() - 1, sums.len() - 1);
+        let longest = |rows_of: &dyn Fn(usize) -> Range<usize>| {
+            let found = self.files[..own]
+                .iter()
+                .enumerate()
+                .filter_map(|(index, file)| {
+                    let count =
+                        Some(file.learned.rows as usize).filter(|it| (1..=all).contains(it))?;
+                    let rows = rows_of(count);
+                    let is_copy = sums[rows.end].wrapping_sub(sums[rows.start]) == file.learned.sum
+                        && matches!(
+                            self.relation(identity, index, own),
+                            Relation::SameSource | Relation::Unclear
+                        );
+                    is_copy.then_some((index, rows))
+                });
+            found.max_by_key(|(_, rows)| rows.len())
+        };
+        let (start, end) = (
+            longest(&|count| 0..count),
+            longest(&|count| all - count..all),
+        );
+        let is_apart = |(file, rows): &(usize, Range<usize>)| {
+            (start.as_ref()).is_none_or(|(first, taken)| first != file && rows.start >= taken.end)
+        };
+        let end = end.filter(is_apart);
+        start.into_iter().chain(end).collect()
+    }
+
+    #[cold]
+    pub(crate) fn end(
+        &mut self,
+        outline: &Outline,
+        whose: &[Whose],
+    ) -> Result<Option<Doubt>, Problem> {
+        let Some(present) = self.present.take() else {
+            return Ok(None);
+        };
+        let (identity, own, rows) = (
+            present.identity,
+            self.files.len() - 1,
+            present.sums.len() - 1,
+        );
+        let learned = &mut self.files[own].learned;
+        learned.cover(outline, whose);
+        (learned.rows, learned.sum) = (rows as u64, present.sums[rows]);
+        learned.entries = present.counted;
+        if present.counted < rows as u64 {
+            self.skipped.push((own, rows as u64 - present.counted));
+        }
+        if identity.overlap != Some(Overlap::Count) && !identity.has_key {
+            self.compare_columns(&present)?;
+        } else if !identity.has_key && !present.is_forced && present.copied.is_none() {
+            return match self.copied_files(identity, &present.sums).first() {
+                Some((earlier, _)) if self.reading.skips_copies => Err(self.copy_in_pipe(*earlier)),
+                copy => Ok(copy.map(|(earlier, _)| self.copy(*earlier))),
+            };
+        }
+        Ok(None)
+    }
+
+    /// Files with other columns give other digests for the same record. If they have an equal message, nothing tells whether they overlap.
+    fn compare_columns(&mut self, present: &Present) -> Result<(), Problem> {
+        let own = self.files.len() - 1;
+        let is_unlike = Vec::from_iter(self.files.iter().enumerate().map(|(index, file)| {
+            let columns = file.learned.columns;
+            columns.is_some()
+                && columns != self.files[own].learned.columns
+                && file.learned.recipe == present.identity.recipe
+                && self.relation(present.identity, index, own) != Relation::Separate
+        }));
+        if present.is_forced {
+            let unlike = self.files.iter_mut().zip(is_unlike).filter(|(_, is)| *is);
+            unlike.for_each(|(file, _)| file.learned.columns = None);
+        } else if is_unlike.contains(&true) {
+            let counted = || self.entries.recent_from(present.first_entry);
+            let messages = HashSet::from_iter(counted().map(|(digest, _)| digest.detail()));
+            let mut earlier = self
+                .entries
+                .all()
+                .filter(|(_, at)| is_unlike[at.file as usize]);
+            if let Some((other, earlier)) = earlier.find(|(it, _)| messages.contains(&it.detail()))
+                && let Some((_, at)) = counted().find(|(it, _)| it.detail() == other.detail())
+            {
+                return Err(self.unlike_columns(at, earlier));
+            }
+        }
+        Ok(())
+    }
+
+    fn too_many(&self, what: &str) -> Problem {
+        let name = self.files.last().map_or("", |file| &file.name);
+        Problem::Broken(Unusable::file(
+            name,
+            format!("pasc cannot compare any more {what}"),
+        ))
+    }
+}
+
+impl Learned {
+    pub(crate) fn cover(&mut self, outline: &Outline, whose: &[Whose]) {
+        let stamps = whose.iter().flat_map(|whose| type_stamps(whose.program));
+        let used = stamps.filter(|(fingerprint, _)| outline.fingerprints.contains(fingerprint));
+        self.types = used.map(|(_, stamp)| stamp).collect();
+        self.columns = Some(outline.columns());
+    }
+}
+
+#[inline]
+fn add_row(sums: &mut Vec<u64>, digest: Digest) {
+    sums.push(
+        sums.last()
+            .map_or(0, |sum| sum.wrapping_add(digest.start())),
+    );
+}
