@@ -37,6 +37,8 @@ pub struct Input {
     pub(crate) name: String,
     /// At least one, unless the job has a state.
     pub files: Vec<PathBuf>,
+    /// The names and patterns that the job file has for it; none in a test.
+    pub(crate) declared: Vec<String>,
     /// The names and patterns that have given these files, each with their number.
     pub(crate) patterns: Vec<(String, usize)>,
     /// The files that its patterns would match but for the case of their letters.
@@ -71,6 +73,7 @@ impl Job {
                 line: None,
                 name: String::new(),
                 files,
+                declared: Vec::new(),
                 patterns: Vec::new(),
                 near_misses: Vec::new(),
                 args: args.recorded.files.clone(),

@@ -188,6 +188,7 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
         let source = Source::new(input.files.clone(), &input.args, programs, folder);
         let mut source = source.map_err(|failed| failed.in_table(input.line))?;
         source.identity.input.clone_from(&input.name);
+        source.identity.patterns.clone_from(&input.declared);
         source.identity.reuses_name = input.history.reuses_name;
         source.identity.is_table = input.history.repeats && job.state.is_some();
         refuse_timed_table(&source, programs[0]).map_err(|failed| failed.in_table(input.line))?;

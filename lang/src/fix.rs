@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use crate::diagnostics::{Diagnostic, Edit, intended};
+use crate::diagnostics::{Diagnostic, Edit, codes, intended};
 use crate::source::{SourceFile, Span};
 use crate::typing::Extras;
 use crate::{check, resolve};
@@ -107,6 +107,35 @@ fn count_others(errors: &[Diagnostic]) -> usize {
 }
 
 impl Fixed {
+    /// Renames the calls of `to_lower` and `to_upper` to the methods that have their old meaning.
+    pub fn keep_ascii_case(&mut self) {
+        for _ in 0..MAX_ROUNDS {
+            let mut names = Vec::new();
+            for (file, start) in self.source.files() {
+                for name in ["to_lower", "to_upper"] {
+                    let found = file.text.match_indices(name).map(|(at, _)| start + at);
+                    names.extend(found.map(|at| (Span::new(at, at + name.len()), name)));
+                }
+            }
+            // Only a call fails under an unknown name. A comment or a text does not.
+            let unknown = names
+                .iter()
+                .map(|(span, name)| (*span, name.replace("to", "no")));
+            let mut calls = errors(&edited(&self.source, unknown.collect()));
+            calls.retain(|it| it.code == &codes::UNKNOWN_METHOD);
+            let edits = Vec::from_iter(calls.iter_mut().filter_map(|call| {
+                let (span, name) = names.iter().find(|(span, _)| *span == call.span)?;
+                call.message = format!("`{name}` now converts all letters");
+                Some((&*call, vec![(*span, name.replace("to_", "to_ascii_"))]))
+            }));
+            if edits.is_empty() {
+                break;
+            }
+            self.apply(edits.into_iter());
+        }
+        self.places.sort();
+    }
+
     fn apply<'e>(&mut self, edits: impl Iterator<Item = (&'e Diagnostic, Vec<Insertion>)>) {
         let mut all = Vec::new();
         for (error, insertions) in edits {

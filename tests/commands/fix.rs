@@ -77,3 +77,26 @@ fn a_file_with_a_syntax_error_stays_as_it_is() {
     assert_eq!(pasc(&["check", "--fix", &main]).code, 1);
     assert_eq!(std::fs::read_to_string(&main).unwrap(), source);
 }
+
+#[test]
+fn a_program_that_needs_edits_keeps_its_old_case() {
+    let folder = crate::common::folder("fix_case");
+    let program = |share: &str| {
+        format!(
+            "message M {{ n: int, t: text }}\n// t.to_lower()\n\
+             on M(m) {{ reply M {{ n: {share}, t: \"x.to_lower() {{m.t.to_lower().trim().to_upper()}}\" }} }}\n"
+        )
+    };
+    let old = program("m.n div 2 * 3").replace(
+        "lower().trim().to_upper",
+        "ascii_lower().trim().to_ascii_upper",
+    );
+    for (before, after) in [
+        (program("m.n / 2 * 3"), old),
+        (program("m.n"), program("m.n")),
+    ] {
+        let path = crate::common::file(&folder, "main.pasc", before);
+        assert_eq!(crate::common::pasc(&["check", "--fix", &path]).code, 0);
+        assert_eq!(std::fs::read_to_string(&path).unwrap(), after);
+    }
+}

@@ -131,6 +131,9 @@ impl JobFile {
                 line: Some(table.line),
                 name: table.name.clone(),
                 files: matches.files,
+                declared: Vec::from_iter(
+                    table.files.names.iter().filter(|_| test.is_none()).cloned(),
+                ),
                 patterns: matches.patterns,
                 near_misses: matches.near_misses,
                 args: layered::<FileArgs>([top, &table.entries, of_test])

@@ -145,7 +145,7 @@ fn negated(text: &str) -> String {
 }
 
 /// Whether a name or a pattern covers a file, which need not exist.
-pub(super) fn covers(folder: &Path, name: &str, file: &Path) -> bool {
+pub(crate) fn covers(folder: &Path, name: &str, file: &Path) -> bool {
     let parts = Vec::from_iter(Path::new(name).iter());
     let first_pattern = parts
         .iter()

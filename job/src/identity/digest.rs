@@ -312,27 +312,33 @@ fn push_value(bytes: &mut Vec<u8>, value: Value) {
     }
 }
 
-/// A spreadsheet saves `5.10` as `5.1` or `5,1`. With three places, the mark could also be for thousands.
+/// A spreadsheet saves `007` as `7`, and `1,001.10` as `1001.1` or `1001,1`. With three places, a mark could also be for thousands.
 #[inline]
 fn push_text(bytes: &mut Vec<u8>, text: &str) {
     let text = text.as_bytes();
-    let (whole, cents) = match text {
-        [whole @ .., b'.' | b',', tens @ b'0'..=b'9'] => (whole, [*tens, b'0']),
-        [
-            whole @ ..,
-            b'.' | b',',
-            tens @ b'0'..=b'9',
-            ones @ b'0'..=b'9',
-        ] => (whole, [*tens, *ones]),
-        _ => return push(bytes, text),
+    let unsigned = text.strip_prefix(b"-").unwrap_or(text);
+    let (whole, mark, cents) = match unsigned {
+        [whole @ .., mark @ (b'.' | b','), tens] => (whole, *mark, [*tens, b'0']),
+        [whole @ .., mark @ (b'.' | b','), tens, ones] => (whole, *mark, [*tens, *ones]),
+        whole => (whole, 0, *b"00"),
     };
-    let digits = whole.strip_prefix(b"-").unwrap_or(whole);
-    match digits.iter().all(u8::is_ascii_digit) {
-        false => push(bytes, text),
-        true if cents == *b"00" => push(bytes, whole),
-        true => {
-            bytes.extend((whole.len() as u32 + 3).to_le_bytes());
-            bytes.extend(whole.iter().chain(b".").chain(&cents));
-        }
+    let is_in_whole = |(place, byte): (usize, &u8)| {
+        byte.is_ascii_digit()
+            || mark != 0 && *byte != mark && place % 4 == 3 && b".,".contains(byte)
+    };
+    if whole.is_empty()
+        || !whole.iter().rev().enumerate().all(is_in_whole)
+        || !cents.iter().all(u8::is_ascii_digit)
+    {
+        return push(bytes, text);
     }
+    // No text has this length.
+    bytes.extend([0xff, 0xff, 0xff, 0x7f, u8::from(unsigned != text)]);
+    let digits = whole.iter().filter(|byte| byte.is_ascii_digit());
+    bytes.extend(
+        digits
+            .skip_while(|digit| **digit == b'0')
+            .chain(b".")
+            .chain(&cents),
+    );
 }

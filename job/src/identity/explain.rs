@@ -39,6 +39,12 @@ impl Ledger<'_> {
         if self.relation(identity, files[0], files[1]) != Relation::Unclear {
             return None;
         }
+        if identity.scope.is_some() {
+            return Some(format!(
+                "\n   = one of the two files is outside the job's present inputs and folders, so its source is unclear; if all records of this file are new, add {}",
+                self.count_option(files[1])
+            ).into());
+        }
         let (part, separate, shared) = match self.files[files[0]].learned.input == identity.input {
             true => ("folder", "folder", "input"),
             false => ("input", "input", "job"),
@@ -67,22 +73,22 @@ impl Ledger<'_> {
     pub(crate) fn changed(&self, identity: &Identity, places: [Earlier; 2], record: &str) -> Doubt {
         let [earlier, own] = places.map(|it| self.place(it));
         let mut text = phrase!(
-            "{own}: another record with this key has already counted, from {earlier}{record}"
+            "{own}: another record with this key has already counted, from {earlier}{record}\n   = the two may also differ in a column that the program does not read"
         );
         text += self.on_sources(identity, places).unwrap_or_default();
         text += phrase!(
             "\n   = if this corrects that record, count the files again without the old one\
              \n   = if they are separate, add a column to {}; or if all records of this file are new, add {}",
             pasc_traces::phrase::option("key"),
-            Phrase::from(self.count_option())
+            Phrase::from(self.count_option(places[1].file as usize))
         );
         Doubt::new(Cause::ChangedRecord, text)
     }
 
-    fn count_option(&self) -> String {
+    fn count_option(&self, file: usize) -> String {
         let name = self
             .files
-            .last()
+            .get(file)
             .and_then(|it| it.place.as_ref().map(|_| &*it.name));
         format!("`--count {}`", quoted(name.unwrap_or("-")))
     }
@@ -98,7 +104,7 @@ impl Ledger<'_> {
         let (name, earlier, option) = (
             self.present_name(),
             self.whole(earlier),
-            self.count_option(),
+            self.count_option(self.files.len() - 1),
         );
         let text = format!(
             "{name} has all records of {earlier}, which must not count again; if they are only equal by chance, add {option}"
@@ -114,9 +120,9 @@ impl Ledger<'_> {
     }
 
     pub(super) fn unlike_columns(&self, own: Earlier, earlier: Earlier) -> Problem {
-        let (earlier, option) = (self.place(earlier), self.count_option());
+        let (earlier, option) = (self.place(earlier), self.count_option(self.files.len() - 1));
         let text = phrase!(
-            "this record may be one of {earlier}, but the two files have different columns\
+            "this record may also be in {earlier}, but the two files have different columns\
              \n   = name the columns that identify a record, as in {}; or if all records of this file are new, add {option}",
             setting("key", "COLUMN")
         );

@@ -95,9 +95,11 @@ impl<'a> Ledger<'a> {
         if own == MAX_FILES {
             return Err(self.too_many("files"));
         }
+        let place = place_of(&reading.folder, &name_of(&reading.folder, path));
         self.files.push(Seen {
             name: shown(path, "stdin"),
-            place: place_of(&reading.folder, &name_of(&reading.folder, path)),
+            is_astray: identity.is_astray(&reading.folder, place.as_deref()),
+            place,
             origin: Origin::ThisRun(source, file),
             learned: Learned {
                 input: identity.input.clone(),
@@ -232,21 +234,25 @@ impl<'a> Ledger<'a> {
             let mut identities = self.reading.sources.iter().map(|it| &it.identity);
             let other = identities.find(|it| it.input == first.learned.input);
             return match identity.scope.or(other.and_then(|it| it.scope)) {
-                Some(Scope::Folder | Scope::Input) => Relation::Separate,
+                // An input that is gone may only have got another name.
+                Some(Scope::Folder | Scope::Input) if other.is_some() => Relation::Separate,
                 Some(Scope::Job) => Relation::SameSource,
-                None => Relation::Unclear,
+                _ => Relation::Unclear,
             };
         }
         let (Some(left), Some(right)) = (&first.place, &second.place) else {
-            return Relation::SameSource;
+            return match identity.scope {
+                Some(Scope::Folder) => Relation::Unclear,
+                _ => Relation::SameSource,
+            };
         };
         let is_stored = matches!(first.origin, Origin::EarlierRun(_));
         match identity.scope {
             _ if is_stored && !identity.reuses_name && left == right => Relation::SameFile,
             Some(Scope::Input | Scope::Job) => Relation::SameSource,
             _ if Path::parent(left) == Path::parent(right) => Relation::SameSource,
-            Some(Scope::Folder) => Relation::Separate,
-            None => Relation::Unclear,
+            Some(Scope::Folder) if !first.is_astray && !second.is_astray => Relation::Separate,
+            _ => Relation::Unclear,
         }
     }
 

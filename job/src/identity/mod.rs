@@ -10,6 +10,7 @@ pub(crate) mod ledger;
 pub(crate) mod places;
 pub(crate) mod shapes;
 
+use crate::file::patterns::covers;
 use crate::options::files::{FileArgs, Overlap, Scope};
 use crate::options::settings::Settings;
 use digest::stamp;
@@ -51,6 +52,8 @@ pub struct Identity {
     pub(crate) reuses_name: bool,
     /// Whether a job with a state reads it in every run.
     pub(crate) is_table: bool,
+    /// Those of the job file.
+    pub(crate) patterns: Vec<String>,
     /// The files of `--count`.
     forced: Vec<PathBuf>,
     /// Stands for the settings of [`RECIPE`].
@@ -73,6 +76,8 @@ pub(crate) struct Seen {
     pub(crate) name: String,
     /// `None` for a pipe.
     pub(crate) place: Option<PathBuf>,
+    /// See [`Identity::is_astray`].
+    pub(crate) is_astray: bool,
     pub(crate) origin: Origin,
     pub(crate) learned: Learned,
 }
@@ -124,6 +129,18 @@ impl Identity {
             recipe: stamp(recipe.join("\n").as_bytes()),
             ..Identity::default()
         }
+    }
+
+    /// Whether a file is in none of the folders that are this input's sources, because its own was renamed or never one of them.
+    pub(crate) fn is_astray(&self, folder: &Path, place: Option<&Path>) -> bool {
+        let is_source = |own: &Path| {
+            let mut folders = self
+                .patterns
+                .iter()
+                .filter_map(|it| Path::new(it).parent()?.to_str());
+            own.is_dir() && (self.patterns.is_empty() || folders.any(|it| covers(folder, it, own)))
+        };
+        self.scope == Some(Scope::Folder) && !place.and_then(Path::parent).is_some_and(is_source)
     }
 
     /// Whether the user has said that all records of this file are new.

@@ -2,6 +2,7 @@
 
 use super::content::{Found, Part};
 use super::survey::Survey;
+use crate::feed::Source;
 use crate::identity::digest::Digest;
 use crate::identity::entries::{Entry, entry, file_of};
 use crate::identity::explain::some_of;
@@ -13,7 +14,6 @@ use crate::plan::Plan;
 use crate::state::format::{CountedFile, Header};
 use foldhash::HashMap;
 use pasc_console::exit::Failed;
-use pasc_console::report::count;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::shown;
 use std::collections::{BTreeMap, BTreeSet};
@@ -36,7 +36,8 @@ pub(super) struct Memory<'a> {
 impl<'a> Memory<'a> {
     /// Forgets the digests that can no longer be compared.
     pub(super) fn new(plan: &'a Plan, header: &'a Header, mut entries: Vec<Entry>) -> Memory<'a> {
-        let identities = || plan.reading.sources.iter().map(|source| &source.identity);
+        let (sources, folder) = (&plan.reading.sources, &plan.reading.folder);
+        let identities = || sources.iter().map(|source| &source.identity);
         let stamps = BTreeSet::from_iter(type_stamps(&plan.subjects[0].program).map(|it| it.1));
         let (mut files, mut outdated) = (header.files.clone(), BTreeSet::new());
         for (index, file) in files.iter_mut().enumerate() {
@@ -44,13 +45,20 @@ impl<'a> Memory<'a> {
                 continue;
             };
             let named = identities().find(|it| it.input == learned.input);
-            let renamed = || identities().find(|it| it.recipe == learned.recipe && !it.is_table);
-            let identity = named.or_else(renamed);
+            let alike = || {
+                sources
+                    .iter()
+                    .filter(|it| it.identity.recipe == learned.recipe)
+            };
+            let own = folder.join(&file.file);
+            let is_beside = |it: &&Source| it.files.iter().any(|it| it.parent() == own.parent());
+            let identity = named.or_else(|| Some(&alike().find(is_beside)?.identity));
+            // The files of an input that is gone may belong to one that has changed its name and its settings.
+            let is_current =
+                named.map_or(alike().next().is_some(), |it| it.recipe == learned.recipe);
             if let Some(identity) = identity {
                 learned.input.clone_from(&identity.input);
             }
-            // The files of an input that is gone may belong to one that has changed its name and its settings.
-            let is_current = identity.is_some_and(|it| it.recipe == learned.recipe);
             if !is_current || !learned.types.is_subset(&stamps) {
                 if learned.entries > 0
                     && identity.is_none_or(|it| it.overlap != Some(Overlap::Count))
@@ -67,7 +75,10 @@ impl<'a> Memory<'a> {
                     .is_some_and(|it| it.learned.is_some())
             });
         }
-        let folder = &plan.reading.folder;
+        // Only a job that was changed after 0.1.4 can have this setting, and it says that the files overlap.
+        if header.setup.is_none() && identities().any(|it| it.overlap == Some(Overlap::Skip)) {
+            outdated.extend(0..files.len());
+        }
         Memory {
             plan,
             header,
@@ -196,36 +207,53 @@ impl<'a> Memory<'a> {
             "-" => "stdin".to_owned(),
             name => shown(&self.plan.reading.folder.join(name), "stdin"),
         };
-        let named = |files: Vec<String>| Some((count(files.len(), "file"), some_of(&files)?));
+        let named = |files: &mut dyn Iterator<Item = &CountedFile>| {
+            some_of(&Vec::from_iter(
+                files.map(|it| format!("{} of run {}", name(it), it.run)),
+            ))
+        };
+        let is_first = self.header.setup.is_none();
         let mut survey = Survey::default();
-        let gone = self
+        let mut gone = self
             .files
             .iter()
-            .filter(|it| it.learned.is_none() && self.header.setup.is_none());
-        if let Some((files, names)) = named(gone.map(name).collect()) {
-            survey.notes.push(format!(
-                "note: the state has only the digests of {files} that this job no longer finds: {names}\n   \
-                 = pasc will notice a copy of such a file, but not an overlap with it; to teach it their records, put them back for one run"
-            ));
-        }
-        let outdated = self.outdated.iter().map(|index| name(&self.files[*index]));
-        if let Some((files, names)) = named(outdated.collect()) {
+            .filter(|it| it.learned.is_none() && is_first);
+        if let Some(names) = named(&mut self.outdated.iter().map(|index| &self.files[*index])) {
+            let reason = match is_first {
+                true => "the state does not have its records yet",
+                false => "a message or a setting such as `key` has changed",
+            };
             let text = format!(
-                "a message or a setting such as `key` has changed, so pasc must learn the known records again, but it cannot read {files} with them: {names}\n   \
-                 = put back those that a new export can overlap with, or undo the change"
+                "{reason}, so pasc must read the counted files again, but these are gone, changed or unreadable: {names}\n   \
+                 = put back those that a new export can overlap with, under any name that the input matches"
             );
             survey.doubts.push(Doubt::new(Cause::UnlearnedFile, text));
+        } else if let Some(names) = named(&mut gone) {
+            survey.notes.push(format!(
+                "note: pasc cannot learn the records of the counted files that are gone or changed: {names}\n   \
+                 = it will notice a copy of such a file, but not an overlap with it, unless you put it back for one run"
+            ));
         }
-        let seen = self
-            .files
-            .iter()
-            .zip(&self.places)
-            .map(|(file, place)| Seen {
+        // A run must save what it has learned from a file that was put back.
+        let mut files = self.header.files.iter().zip(&self.files);
+        survey.has_news =
+            !is_first && files.any(|(old, new)| old.learned.is_none() && new.learned.is_some());
+        let reading = &self.plan.reading;
+        let seen = self.files.iter().zip(&self.places).map(|(file, place)| {
+            let learned = file.learned.clone().unwrap_or_default();
+            let source = reading
+                .sources
+                .iter()
+                .find(|it| it.identity.input == learned.input);
+            Seen {
                 name: name(file),
                 place: place.clone(),
+                is_astray: source
+                    .is_some_and(|it| it.identity.is_astray(&reading.folder, place.as_deref())),
                 origin: Origin::EarlierRun(file.run),
-                learned: file.learned.clone().unwrap_or_default(),
-            });
+                learned,
+            }
+        });
         survey.known = Known {
             files: seen.collect(),
             entries: self.entries.into(),

@@ -80,7 +80,7 @@ causes! {
     /// A file lacks a record that has counted under its name.
     ChangedFile = "changed-file", "counts its new records, and takes none back, so a corrected record counts in both forms";
     /// The digests of a file's records are outdated, and the file is gone.
-    UnlearnedFile = "unlearned-file", "forgets their records, so that pasc no longer notices an overlap with them";
+    UnlearnedFile = "unlearned-file", "forgets their records, so a file that overlaps with them would count them twice";
     /// A table has other columns than the earlier ones of its input.
     ChangedColumns = "changed-columns", "accepts these columns from now on";
     /// The last run had a parameter on its command line that this one lacks.

@@ -428,6 +428,8 @@ fn a_sample_says_what_identifies_its_records() {
         &format!("item,cents\n{}", "tea,3\n".repeat(4)),
     );
     assert_has(&equal, "overlap = \"count\"");
+    let fares = "2030-01-14,3\n2030-01-15,3\n".repeat(4);
+    assert!(!settings("sample_dated", &format!("day,cents\n{fares}")).contains("overlap ="));
     let neither = settings("sample_no_key", "customer_id,id,cents\n1,7,5\n2,7,5\n");
     assert!(!neither.contains("key =") && !neither.contains("overlap ="));
 

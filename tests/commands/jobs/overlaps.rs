@@ -56,9 +56,24 @@ fn a_record_is_known_however_it_is_saved() {
         "3,ann,1.10,x",
         "1,ann,1.10,X",
         "1,ann,1.10,",
-        "01,ann,1.10,x",
+        "1.001,ann,1.10,x",
     ] {
         two("differs", "", A, &format!("id,who,amount,note\n{row}\n")).counts("run", 3);
+    }
+}
+
+#[test]
+fn numbers_that_the_program_does_not_read_survive_a_spreadsheet() {
+    let table = |cell: &str| format!("who;amount;balance\nann;1;{cell}\n");
+    for (before, after, rows) in [
+        ("1,001.00", "1001", 1),
+        ("-1.001,10", "-1001.1", 1),
+        ("007", "7", 1),
+        ("1,001", "1001", 2),
+        ("-5", "5", 2),
+        ("1.2.30", "12.30", 2),
+    ] {
+        two("numbers", "overlap = 'skip'", &table(before), &table(after)).counts("run", rows);
     }
 }
 

@@ -224,3 +224,28 @@ fn a_file_that_has_failed_is_not_remembered() {
     desk.must("run");
     assert_eq!(desk.rows(), 4);
 }
+
+#[test]
+fn a_renamed_folder_or_input_is_not_taken_for_another_account() {
+    let desk = Desk::job("state_sources", SUMS, "");
+    let set = |name: &str, pattern: &str, source: &str| {
+        let input = format!("[input.{name}]\nfile = '{pattern}'\nas = 'Pay'\nsource = '{source}'");
+        desk.set(&format!(
+            "state = 'books.state'\noverlap = 'skip'\n{input}\n{OUTPUTS}"
+        ));
+    };
+    set("pay", "in/*/*.csv", "folder");
+    for (folder, options) in [("in/a", "--new-state"), ("in/b", "")] {
+        desk.make_folder(folder);
+        desk.pay(&format!("{folder}/1.csv"), "fee,5");
+        desk.must(&format!("run {options}"));
+    }
+    desk.pay("elsewhere.csv", "fee,5");
+    desk.changes_nothing("run --trace elsewhere.csv", 1, &["its source is unclear"]);
+    std::fs::rename(desk.0.join("in/a"), desk.0.join("in/c")).unwrap();
+    desk.changes_nothing("run", 1, &["from in/a/1.csv in run 1"]);
+    set("other", "in/c/*.csv", "input");
+    desk.changes_nothing("run", 1, &["--count in/c/1.csv"]);
+    desk.must("run --count in/c/1.csv");
+    assert_eq!(desk.rows(), 3);
+}

@@ -135,11 +135,15 @@ fn a_state_of_the_first_format_learns_its_records() {
     desk.changes_nothing("run --allow changed-file", 1, &["has changed since run 1"]);
     desk.remove("in/1.csv");
     desk.pay("in/2.csv", "bob,1");
-    assert_has(
-        &desk.must("run").err,
-        "1 file that this job no longer finds: in/1.csv",
-    );
+    desk.changes_nothing("run --dry-run --overlap skip", 1, &["unlearned-file"]);
+    assert_has(&desk.must("run").err, "gone or changed: in/1.csv of run 1");
     desk.write("in/3.csv", PAYMENTS);
+    desk.changes_nothing("run", 1, &["already counted"]);
+    desk.remove("in/3.csv");
+    desk.write("in/1.csv", PAYMENTS);
+    desk.must("run");
+    desk.remove("in/1.csv");
+    desk.pay("in/4.csv", "bob,2");
     desk.changes_nothing("run", 1, &["already counted"]);
 }
 

@@ -156,7 +156,9 @@ impl Request<'_> {
         if args.no_header && !given.table.has_short_rows {
             options.recorded.files.width.get_or_insert(contents.columns);
         }
-        contents.repeats.add_options(&mut options.recorded.files);
+        contents
+            .repeats
+            .add_options(&mut options.recorded.files, declarations.spans_time());
         let source =
             declarations.source(&self.path.file_name().unwrap_or_default().to_string_lossy());
         let source =

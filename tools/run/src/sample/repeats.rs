@@ -58,14 +58,15 @@ impl Repeats {
         });
     }
 
-    pub(super) fn add_options(&self, args: &mut FileArgs) {
+    /// If the records have different times, equal ones in two files are more likely an overlap.
+    pub(super) fn add_options(&self, args: &mut FileArgs, spans_time: bool) {
         if args.overlap.is_some() || !args.key.is_empty() {
             return;
         }
         let equal = self.count - self.rows.len();
         if let Some((name, _)) = self.ids.first().filter(|_| self.count > 1) {
             args.key.push(name.clone());
-        } else if equal >= MIN_EQUAL_ROWS.max(self.count / 10) {
+        } else if equal >= MIN_EQUAL_ROWS.max(self.count / 10) && !spans_time {
             args.overlap = Some(Overlap::Count);
         }
     }

@@ -93,6 +93,11 @@ impl Declarations<'_> {
         );
     }
 
+    pub(super) fn spans_time(&self) -> bool {
+        let mut steps = self.leaves.iter().filter_map(|leaf| leaf.verdict.steps);
+        steps.any(|steps| steps.count() > 0)
+    }
+
     pub(super) fn has_times_near_1970(&self) -> bool {
         let verdicts = self.leaves.iter().map(|leaf| &leaf.verdict);
         let mut times = verdicts.filter(|verdict| verdict.ty == "duration");

@@ -21,7 +21,11 @@ pub(super) fn fix(files: &[impl AsRef<Path>]) -> Result<(), Failed> {
             continue;
         };
         source.is_part = is_part(path, &source);
-        let fixed = pasc_lang::fix(&source);
+        let mut fixed = pasc_lang::fix(&source);
+        // A program without an error may be a new one, which means all letters.
+        if !fixed.places.is_empty() && converts_case(&fixed.source) {
+            fixed.keep_ascii_case();
+        }
         let modules = source.modules.iter().zip(&fixed.source.modules);
         for (old, new) in modules {
             save(&path.with_file_name(&old.name), old, new)?;
