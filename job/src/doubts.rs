@@ -13,6 +13,7 @@ use std::path::Path;
 
 /// Further doubts with the same cause are only counted.
 const MAX_SHOWN: u64 = 10;
+const MAX_NAMED_FILES: usize = 3;
 
 /// The first doubt that is not allowed fails the run.
 #[derive(Clone, Default)]
@@ -136,5 +137,15 @@ impl Tally {
             let more = count_grouped(count.all - count.shown, "more doubt");
             format!("note: {more} with the cause `{}`, not shown", cause.name())
         })
+    }
+}
+
+/// Names a few files, or the first and the last of many.
+pub(crate) fn some_of(names: &[impl AsRef<str>]) -> Option<String> {
+    let names = Vec::from_iter(names.iter().map(AsRef::as_ref));
+    match &names[..] {
+        [] => None,
+        [first, .., last] if names.len() > MAX_NAMED_FILES => Some(format!("{first} to {last}")),
+        all => Some(all.join(", ")),
     }
 }

@@ -10,8 +10,6 @@ use crate::options::schedule::TimersBy;
 use crate::printer::{Printer, Printing};
 use crate::read::find_message;
 pub use crate::result_file::ResultFile;
-use crate::resume::handlers::kinds_of;
-use crate::schedule::clock;
 use crate::state::Carried;
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
@@ -191,7 +189,6 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
         source.identity.patterns.clone_from(&input.declared);
         source.identity.reuses_name = input.history.reuses_name;
         source.identity.is_table = input.history.repeats && job.state.is_some();
-        refuse_timed_table(&source, programs[0]).map_err(|failed| failed.in_table(input.line))?;
         Ok(source)
     });
     let used = BTreeSet::from_iter(job.files().chain(job.outputs.iter().map(|it| &it.file)));
@@ -210,17 +207,6 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
         skips_copies: Policy::of(job).allows_somewhere(Cause::CopiedFile),
         ..Reading::default()
     })
-}
-
-/// The rows of a repeated table run at the job's time, because that cannot go back to their own.
-fn refuse_timed_table(source: &Source, program: &Program) -> Result<(), Failed> {
-    let reads_now =
-        || (clock::readers(program).iter()).any(|it| kinds_of(program, source).contains(it));
-    if source.identity.is_table && !source.options.time_fields.is_empty() && reads_now() {
-        let text = "this table `repeats`, so `now` is not the time of its row; let its handler read that time from a field";
-        return Err(Failed::usage(text).about("time-field", ""));
-    }
-    Ok(())
 }
 
 fn advance_us(text: &str) -> Result<u64, Failed> {

@@ -1,11 +1,11 @@
 //! Passes a feed's records through its ledgers, and keeps what those say about them.
 
+use super::ledger::explain::shown_record;
+use super::ledger::{Ledger, Verdict};
 use super::{Feed, Reading};
-use crate::identity::digest::Digest;
 use crate::identity::entries::Earlier;
-use crate::identity::explain::shown_record;
-use crate::identity::ledger::{Ledger, Verdict};
 use crate::identity::places::is_pipe;
+use crate::read::digest::Digest;
 use crate::read::{Files, FinishedFile, Parser, Step, intake};
 use pasc_traces::doubt::Doubt;
 use pasc_traces::{Problem, Record, Whose, shown};
@@ -73,13 +73,13 @@ impl<'a> Feed<'a> {
         };
         let identity = &self.reading.sources[source].identity;
         let ledger = &mut self.ledgers[usize::from(identity.is_table)];
-        if !ledger.is_in_file() {
+        if !ledger.turn_to(source) {
             let file = [source, self.last.file as usize];
             self.doubts
                 .extend(ledger.begin(file, &digester.outline, &self.processes)?);
         }
         let own = Earlier {
-            file: ledger.files.len() as u32 - 1,
+            file: ledger.own as u32,
             line: line.try_into().unwrap_or(0),
         };
         match ledger.admit(digester.digest, line, parser.is_malformed())? {
@@ -122,6 +122,7 @@ impl<'a> Feed<'a> {
                 .extend(shapes.add(&source.identity.input, &name, shape));
         }
         let ledger = &mut self.ledgers[usize::from(source.identity.is_table)];
+        ledger.turn_to(index);
         self.doubts
             .extend(ledger.end(&finished.outline, &self.processes)?);
         Ok(())

@@ -5,6 +5,7 @@
 
 mod checked;
 mod known;
+mod ledger;
 mod rows;
 mod way_in;
 
@@ -14,12 +15,12 @@ pub(crate) use way_in::for_both_sides;
 pub use way_in::way_in;
 
 use crate::identity::entries::Earlier;
-use crate::identity::ledger::Ledger;
 use crate::identity::shapes::Shapes;
 use crate::identity::{Identity, Known};
 use crate::options::files::{FileArgs, Order};
 use crate::read::intake::Opener;
 use crate::read::{Files, FinishedFile, Form, Parser, Remarks, Step};
+use ledger::Ledger;
 use pasc_console::exit::Failed;
 use pasc_traces::doubt::Doubt;
 use pasc_traces::options::Options;

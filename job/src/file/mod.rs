@@ -11,7 +11,7 @@ pub mod patterns;
 
 pub use beside::with_settings_of_job;
 
-use crate::identity::explain::some_of;
+use crate::doubts::some_of;
 use crate::job::{Input, Job, previous};
 use crate::options::files::FileArgs;
 use crate::options::printing::OutputArgs;

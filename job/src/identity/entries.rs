@@ -1,6 +1,6 @@
 //! One entry for each record that has counted: its digest, and the number of its file.
 
-use super::digest::{DIGEST_BYTES, Digest};
+use crate::read::digest::{DIGEST_BYTES, Digest};
 use std::collections::HashMap;
 use std::iter::successors;
 use std::sync::Arc;
@@ -26,6 +26,8 @@ pub(crate) struct Entries {
     recent: Vec<Recent>,
     /// The last recent entry with each start of an id.
     latest: HashMap<u64, u32, foldhash::fast::RandomState>,
+    /// How many of them it covers.
+    indexed: usize,
 }
 
 struct Recent {
@@ -77,15 +79,27 @@ impl Entries {
 
     #[inline]
     pub(crate) fn push(&mut self, digest: Digest, file: usize, line: u64) {
-        let previous = self.latest.insert(digest.start(), self.recent.len() as u32);
         self.recent.push(Recent {
             entry: entry(digest, file),
             line: line.try_into().unwrap_or(0),
-            previous: previous.unwrap_or(u32::MAX),
+            previous: u32::MAX,
         });
     }
 
-    /// The entries that have the id of this digest.
+    /// This is several times as fast for many entries at once, because their misses in the cache overlap.
+    pub(crate) fn index_recent(&mut self) {
+        self.latest.reserve(self.recent.len() - self.indexed);
+        for (recent, index) in self.recent[self.indexed..]
+            .iter_mut()
+            .zip(self.indexed as u32..)
+        {
+            let previous = self.latest.insert(digest_of(&recent.entry).start(), index);
+            recent.previous = previous.unwrap_or(u32::MAX);
+        }
+        self.indexed = self.recent.len();
+    }
+
+    /// The stored and indexed entries that have the id of this digest.
     #[inline]
     pub(crate) fn with_id(&self, digest: Digest) -> impl Iterator<Item = (Digest, Earlier)> {
         let start = digest.start();

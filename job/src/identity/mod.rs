@@ -1,19 +1,16 @@
 //! Gives records an identity, so that none counts twice. `docs/reference/overlaps.md` has the rules.
 //!
-//! A parser takes each record's [`digest`]. The [`ledger`] compares it with the [`entries`] of the records that have counted, in this run
+//! A parser takes each record's digest. The feed's ledger compares it with the [`entries`] of the records that have counted, in this run
 //! or in the job's state. Each side of a run has its own ledger, so a flipped bit in one makes the sides disagree.
 
-pub(crate) mod digest;
 pub(crate) mod entries;
-pub(crate) mod explain;
-pub(crate) mod ledger;
 pub(crate) mod places;
 pub(crate) mod shapes;
 
 use crate::file::patterns::covers;
 use crate::options::files::{FileArgs, Overlap, Scope};
 use crate::options::settings::Settings;
-use digest::stamp;
+use crate::read::digest::stamp;
 use entries::Entry;
 use pasc_console::links::resolved;
 use pasc_traces::literal::literal;

@@ -1,17 +1,10 @@
 //! Notices a table that is not shaped like the earlier ones of its input.
 
+use crate::read::Shape;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::spelling::{cited, names::alike};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
-
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
-#[serde(deny_unknown_fields)]
-pub(crate) struct Shape {
-    pub(crate) columns: Vec<String>,
-    /// `None` if a footer shows that the file is whole.
-    pub(crate) ends_with_break: Option<bool>,
-}
 
 /// For each input: the last file with each set of columns.
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]

@@ -3,6 +3,7 @@
 //! The bytes come through `intake/` and `stream.rs`. `records/` finds the records, and `messages/` converts them by the program's types,
 //! with the plans of `pasc-traces`. `parser/` drives these stages, and `odd_rows/` watches for totals and balances.
 
+pub(crate) mod digest;
 pub mod intake;
 mod messages;
 mod odd_rows;
@@ -16,6 +17,7 @@ mod tally;
 pub use messages::find_message;
 pub use odd_rows::OddRow;
 pub use odd_rows::labels::head;
+pub(crate) use parser::Shape;
 pub use parser::{Files, FinishedFile, Form, Parser, Remarks, Step};
 pub use reader::Reader;
 pub use records::{Found, Layout, Records, Wanted};

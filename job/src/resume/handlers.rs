@@ -4,6 +4,7 @@ use crate::feed::{Reading, Source};
 use crate::job::{Job, RUN};
 use crate::plan::Plan;
 use crate::read::find_message;
+use crate::schedule::clock;
 use pasc_console::exit::Failed;
 use pasc_vm::Program;
 use pasc_vm::instructions::Instruction;
@@ -37,7 +38,7 @@ fn message_of(program: &Program, name: &str) -> Option<MessageId> {
 }
 
 /// The inputs that a source gives. If its records name their type, they are taken for all that the program does not send itself.
-pub(crate) fn kinds_of(program: &Program, source: &Source) -> Vec<HandlerKind> {
+fn kinds_of(program: &Program, source: &Source) -> Vec<HandlerKind> {
     let options = &source.options;
     if options.message.is_some() {
         let names = options.message.iter().chain(&options.malformed_as);
@@ -97,6 +98,9 @@ pub(super) fn protect_results(job: &Job, plan: &Plan) -> Result<(), Failed> {
 pub(super) fn table_variables(program: &Program, reading: &Reading) -> Result<Vec<usize>, Failed> {
     let (tables, others): (Vec<_>, Vec<_>) =
         reading.sources.iter().partition(|it| it.identity.is_table);
+    tables
+        .iter()
+        .try_for_each(|it| refuse_timed_table(program, it))?;
     let is_named = |source: &&Source| source.options.message.is_some();
     let named = others.iter().copied().filter(is_named);
     let mut shared = Vec::from_iter(named.flat_map(|it| kinds_of(program, it)));
@@ -127,6 +131,19 @@ pub(super) fn table_variables(program: &Program, reading: &Reading) -> Result<Ve
     });
     refuse_late_table(program, reading, &variables)?;
     Ok(variables.into_iter().collect())
+}
+
+/// The rows of a repeated table run at the job's time, because that cannot go back to their own.
+fn refuse_timed_table(program: &Program, table: &Source) -> Result<(), Failed> {
+    let kinds = kinds_of(program, table);
+    let reads_now = || clock::readers(program).iter().any(|it| kinds.contains(it));
+    if !table.options.time_fields.is_empty() && reads_now() {
+        let table = &table.identity.input;
+        return Err(Failed::usage(format!(
+            "the table `{table}` repeats, so `now` is not the time of its row; let its handler read that time from a field"
+        )));
+    }
+    Ok(())
 }
 
 /// An input that runs before a table would find the table's variables empty.

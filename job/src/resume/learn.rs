@@ -2,15 +2,15 @@
 
 use super::content::{Found, Part};
 use super::survey::Survey;
+use crate::doubts::some_of;
 use crate::feed::Source;
-use crate::identity::digest::Digest;
 use crate::identity::entries::{Entry, entry, file_of};
-use crate::identity::explain::some_of;
 use crate::identity::places::place_of;
 use crate::identity::shapes::Shapes;
 use crate::identity::{Known, Learned, Origin, Seen, type_stamps};
 use crate::options::files::{Overlap, Scope};
 use crate::plan::Plan;
+use crate::read::digest::Digest;
 use crate::state::format::{CountedFile, Header};
 use foldhash::HashMap;
 use pasc_console::exit::Failed;

@@ -3,14 +3,14 @@
 //! A run locks the state, reads it, and [surveys](survey) its inputs. Each side does the last two steps for itself, and they must agree.
 
 mod content;
-pub(crate) mod handlers;
+mod handlers;
 mod learn;
 mod survey;
 
-use crate::identity::digest::stamp;
 use crate::identity::entries::Entry;
 use crate::job::{Job, numbered, previous};
 use crate::plan::{Delivery, Plan};
+use crate::read::digest::stamp;
 use crate::state::format::{self, Header, Setup};
 use crate::state::{self, Carried, DAMAGED, Places, refusal, replaced, still_changing, way_back};
 use pasc_console::draft::{Draft, create_folder_of};

@@ -1,11 +1,11 @@
 //! Decides which files a run reads. It skips those that the state has as they are, and leaves the records of the others to the
-//! [ledger](crate::identity::ledger).
+//! feed's ledger.
 
 use super::content::{Found, has_records};
 use super::learn::Memory;
+use crate::doubts::some_of;
 use crate::identity::Known;
 use crate::identity::entries::{Entries, Entry};
-use crate::identity::explain::some_of;
 use crate::identity::places::{PIPE, place_of};
 use crate::job::{Input, Job};
 use crate::options::files::Overlap;

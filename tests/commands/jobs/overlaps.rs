@@ -211,3 +211,23 @@ fn a_program_that_keeps_ids_needs_no_setting_and_known_records_are_never_late() 
         &["b.csv:2"],
     );
 }
+
+#[test]
+fn looking_for_the_first_time_mixes_no_files() {
+    let inputs =
+        "[input.list]\nfile = 'list*.csv'\n[input.pay]\nfile = 'day*.csv'\ntime-field = 'day'\n";
+    let top = "state = 'books.state'\nas = 'Pay'\noverlap = 'skip'\n";
+    let desk = Desk::job(
+        "overlap_look_ahead",
+        SUMS,
+        &format!("{top}{inputs}{OUTPUTS}"),
+    );
+    let (mut list, mut days) = ("who,amount\n".to_owned(), "day,who,amount\n".to_owned());
+    for (run, options) in [(1, "--new-state"), (2, ""), (3, "")] {
+        list += &format!("eve,{run}\n");
+        days += &format!("2030-01-0{run},ann,1\n2030-01-0{run},ann,1\n");
+        desk.write("list.csv", &list);
+        desk.write(&format!("day{run}.csv"), &days);
+        desk.counts(&format!("run {options}"), 3 * run);
+    }
+}

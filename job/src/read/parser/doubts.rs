@@ -1,7 +1,6 @@
 //! Collects the doubts about a parser's files.
 
-use super::{FinishedFile, Parser, PresentFile, Source};
-use crate::identity::shapes::Shape;
+use super::{FinishedFile, Parser, PresentFile, Shape, Source};
 use crate::read::odd_rows::{self, OddRow};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;

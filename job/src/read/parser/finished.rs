@@ -1,7 +1,7 @@
 //! What a parser remembers of a file that it has read.
 
-use crate::identity::digest::Outline;
-use crate::identity::shapes::Shape;
+use crate::read::digest::Outline;
+use serde::{Deserialize, Serialize};
 
 /// A file that was read to its end.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -13,4 +13,12 @@ pub struct FinishedFile {
     pub(crate) outline: Outline,
     /// `None` for JSON, a trace, or a table without records.
     pub(crate) shape: Option<Shape>,
+}
+
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Shape {
+    pub(crate) columns: Vec<String>,
+    /// `None` if a footer shows that the file is whole.
+    pub(crate) ends_with_break: Option<bool>,
 }

@@ -8,9 +8,10 @@ mod finished;
 mod foreign;
 
 pub use finished::FinishedFile;
+pub(crate) use finished::Shape;
 
-use crate::identity::digest::Digester;
 use crate::read::Records;
+use crate::read::digest::Digester;
 use crate::read::intake::{self, Opener};
 use crate::read::messages::Messages;
 use crate::read::odd_rows::{OddRow, OddRows};

@@ -2,12 +2,14 @@
 //!
 //! Equal records within a file are separate, so the n-th copy of a record is known only if n of them have counted.
 
-use super::digest::{Digest, Outline};
-use super::entries::{Earlier, Entries, MAX_FILES, MAX_RECENT};
-use super::places::{is_pipe, name_of, place_of};
-use super::{Identity, Known, Learned, Origin, Seen, type_stamps};
+pub(super) mod explain;
+
 use crate::feed::Reading;
+use crate::identity::entries::{Earlier, Entries, MAX_FILES, MAX_RECENT};
+use crate::identity::places::{is_pipe, name_of, place_of};
+use crate::identity::{Identity, Known, Learned, Origin, Seen, type_stamps};
 use crate::options::files::{Overlap, Scope};
+use crate::read::digest::{Digest, Outline};
 use foldhash::{HashMap, HashSet};
 use pasc_traces::doubt::Doubt;
 use pasc_traces::{Problem, Unusable, Whose, shown};
@@ -26,7 +28,7 @@ pub(crate) enum Verdict {
 
 /// How an earlier file relates to the present one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Relation {
+enum Relation {
     /// What it has says nothing about the present file.
     Separate,
     /// It is from another input or folder.
@@ -37,18 +39,23 @@ pub(super) enum Relation {
 }
 
 pub(crate) struct Ledger<'a> {
-    pub(super) reading: &'a Reading,
+    reading: &'a Reading,
     pub(crate) files: Vec<Seen>,
     pub(crate) entries: Entries,
     /// Each file of this run by its full path and by what is read from it.
     by_path: BTreeMap<(PathBuf, u64, Option<String>), usize>,
     present: Option<Present<'a>>,
+    /// Its index among the files.
+    pub(super) own: usize,
+    /// A file of which the feed has read only the start, to find the first time.
+    waiting: Vec<(usize, Present<'a>)>,
     /// The files that had known records, and how many.
-    pub(super) skipped: Vec<(usize, u64)>,
+    skipped: Vec<(usize, u64)>,
 }
 
-/// The last of the files, while it is read.
+/// A file while it is read.
 struct Present<'a> {
+    source: usize,
     identity: &'a Identity,
     is_forced: bool,
     /// Whether no earlier record can keep one from counting.
@@ -73,12 +80,27 @@ impl<'a> Ledger<'a> {
             entries: known.map_or_else(Entries::default, |it| Entries::new(it.entries.clone())),
             by_path: BTreeMap::new(),
             present: None,
+            own: 0,
+            waiting: Vec::new(),
             skipped: Vec::new(),
         }
     }
 
-    pub(crate) fn is_in_file(&self) -> bool {
-        self.present.is_some()
+    /// Turns to an input. Returns whether one of its files has begun and not ended.
+    #[inline]
+    pub(crate) fn turn_to(&mut self, source: usize) -> bool {
+        if self.present.as_ref().is_some_and(|it| it.source == source) {
+            return true;
+        }
+        self.waiting
+            .extend(self.present.take().map(|it| (self.own, it)));
+        let Some(index) = self.waiting.iter().position(|(_, it)| it.source == source) else {
+            return false;
+        };
+        let (own, present) = self.waiting.remove(index);
+        (self.own, self.present) = (own, Some(present));
+        self.entries.index_recent();
+        true
     }
 
     /// Starts a file at its first record.
@@ -95,6 +117,7 @@ impl<'a> Ledger<'a> {
         if own == MAX_FILES {
             return Err(self.too_many("files"));
         }
+        self.own = own;
         let place = place_of(&reading.folder, &name_of(&reading.folder, path));
         self.files.push(Seen {
             name: shown(path, "stdin"),
@@ -115,6 +138,7 @@ impl<'a> Ledger<'a> {
         let is_new = || (0..own).all(|it| self.relation(identity, it, own) != Relation::SameFile);
         let all_count = (reading.sources.iter()).all(|it| it.identity.overlap == identity.overlap);
         let mut present = Present {
+            source,
             identity,
             is_forced,
             counts_all: is_forced || counts && (reading.known.is_none() || is_new()),
@@ -143,6 +167,9 @@ impl<'a> Ledger<'a> {
             let copies = self.copied_files(identity, &sums);
             doubts.extend(copies.iter().map(|(earlier, _)| self.copy(*earlier)));
             present.copied = Some(copies.into_iter().map(|(_, rows)| rows).collect());
+        }
+        if !present.counts_all {
+            self.entries.index_recent();
         }
         self.present = Some(present);
         Ok(doubts)
@@ -177,7 +204,11 @@ impl<'a> Ledger<'a> {
             if self.entries.recent_count() == MAX_RECENT {
                 return Err(self.too_many("records"));
             } else if !present.needs_no_entries {
-                self.entries.push(digest, self.files.len() - 1, line);
+                self.entries.push(digest, self.own, line);
+            }
+            // A key must be unique within its file too.
+            if present.identity.has_key {
+                self.entries.index_recent();
             }
         }
         Ok(verdict)
@@ -188,7 +219,7 @@ impl<'a> Ledger<'a> {
         let Some(mut present) = self.present.take() else {
             return Verdict::Count;
         };
-        let (identity, own) = (present.identity, self.files.len() - 1);
+        let (identity, own) = (present.identity, self.own);
         let least = match identity.overlap {
             Some(Overlap::Count) => Relation::SameFile,
             _ => Relation::Unclear,
@@ -228,7 +259,7 @@ impl<'a> Ledger<'a> {
     }
 
     /// How one file relates to a later one, which is of the input with this identity.
-    pub(super) fn relation(&self, identity: &Identity, earlier: usize, later: usize) -> Relation {
+    fn relation(&self, identity: &Identity, earlier: usize, later: usize) -> Relation {
         let (first, second) = (&self.files[earlier], &self.files[later]);
         if first.learned.input != identity.input {
             let mut identities = self.reading.sources.iter().map(|it| &it.identity);
@@ -258,11 +289,13 @@ impl<'a> Ledger<'a> {
 
     /// The longest earlier file that the present one starts with, and the same for its end.
     fn copied_files(&self, identity: &Identity, sums: &[u64]) -> Vec<(usize, Range<usize>)> {
-        let (own, all) = (self.files.len() - 1, sums.len() - 1);
+        let (own, all) = (self.own, sums.len() - 1);
         let longest = |rows_of: &dyn Fn(usize) -> Range<usize>| {
-            let found = self.files[..own]
+            let found = self
+                .files
                 .iter()
                 .enumerate()
+                .filter(|(index, _)| *index != own)
                 .filter_map(|(index, file)| {
                     let count =
                         Some(file.learned.rows as usize).filter(|it| (1..=all).contains(it))?;
@@ -296,11 +329,7 @@ impl<'a> Ledger<'a> {
         let Some(present) = self.present.take() else {
             return Ok(None);
         };
-        let (identity, own, rows) = (
-            present.identity,
-            self.files.len() - 1,
-            present.sums.len() - 1,
-        );
+        let (identity, own, rows) = (present.identity, self.own, present.sums.len() - 1);
         let learned = &mut self.files[own].learned;
         learned.cover(outline, whose);
         (learned.rows, learned.sum) = (rows as u64, present.sums[rows]);
@@ -321,7 +350,7 @@ impl<'a> Ledger<'a> {
 
     /// Files with other columns give other digests for the same record. If they have an equal message, nothing tells whether they overlap.
     fn compare_columns(&mut self, present: &Present) -> Result<(), Problem> {
-        let own = self.files.len() - 1;
+        let own = self.own;
         let is_unlike = Vec::from_iter(self.files.iter().enumerate().map(|(index, file)| {
             let columns = file.learned.columns;
             columns.is_some()
@@ -333,7 +362,8 @@ impl<'a> Ledger<'a> {
             let unlike = self.files.iter_mut().zip(is_unlike).filter(|(_, is)| *is);
             unlike.for_each(|(file, _)| file.learned.columns = None);
         } else if is_unlike.contains(&true) {
-            let counted = || self.entries.recent_from(present.first_entry);
+            let recent = || self.entries.recent_from(present.first_entry);
+            let counted = || recent().filter(|(_, at)| at.file as usize == own);
             let messages = HashSet::from_iter(counted().map(|(digest, _)| digest.detail()));
             let mut earlier = self
                 .entries
@@ -349,7 +379,7 @@ impl<'a> Ledger<'a> {
     }
 
     fn too_many(&self, what: &str) -> Problem {
-        let name = self.files.last().map_or("", |file| &file.name);
+        let name = self.present_name();
         Problem::Broken(Unusable::file(
             name,
             format!("pasc cannot compare any more {what}"),

@@ -1,8 +1,9 @@
 //! What a ledger tells the user.
 
-use super::entries::Earlier;
-use super::ledger::{Ledger, Relation};
-use super::{Identity, Origin};
+use super::{Ledger, Relation};
+use crate::doubts::some_of;
+use crate::identity::entries::Earlier;
+use crate::identity::{Identity, Origin};
 use pasc_console::report::{count_grouped, quoted};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::literal::literal;
@@ -11,8 +12,6 @@ use pasc_traces::{Problem, Unusable, brief, phrase};
 use pasc_vm::Program;
 use pasc_vm::frame::Frame;
 use pasc_vm::wire::decode_value;
-
-const MAX_NAMED_FILES: usize = 3;
 
 impl Ledger<'_> {
     fn place(&self, Earlier { file, line }: Earlier) -> String {
@@ -29,8 +28,8 @@ impl Ledger<'_> {
         self.place(Earlier { file, line: 0 })
     }
 
-    fn present_name(&self) -> &str {
-        self.files.last().map_or("", |file| &file.name)
+    pub(super) fn present_name(&self) -> &str {
+        self.files.get(self.own).map_or("", |file| &file.name)
     }
 
     /// The advice for a record that is known from another input or folder.
@@ -104,7 +103,7 @@ impl Ledger<'_> {
         let (name, earlier, option) = (
             self.present_name(),
             self.whole(earlier),
-            self.count_option(self.files.len() - 1),
+            self.count_option(self.own),
         );
         let text = format!(
             "{name} has all records of {earlier}, which must not count again; if they are only equal by chance, add {option}"
@@ -120,7 +119,7 @@ impl Ledger<'_> {
     }
 
     pub(super) fn unlike_columns(&self, own: Earlier, earlier: Earlier) -> Problem {
-        let (earlier, option) = (self.place(earlier), self.count_option(self.files.len() - 1));
+        let (earlier, option) = (self.place(earlier), self.count_option(self.own));
         let text = phrase!(
             "this record may also be in {earlier}, but the two files have different columns\
              \n   = name the columns that identify a record, as in {}; or if all records of this file are new, add {option}",
@@ -141,16 +140,6 @@ impl Ledger<'_> {
         );
         let records = count_grouped(self.skipped_records(), "known record");
         Some(format!("note: skipped {records} in {}", some_of(&names)?).into())
-    }
-}
-
-/// Names a few files, or the first and the last of many.
-pub(crate) fn some_of(names: &[impl AsRef<str>]) -> Option<String> {
-    let names = Vec::from_iter(names.iter().map(AsRef::as_ref));
-    match &names[..] {
-        [] => None,
-        [first, .., last] if names.len() > MAX_NAMED_FILES => Some(format!("{first} to {last}")),
-        all => Some(all.join(", ")),
     }
 }
 
