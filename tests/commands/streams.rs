@@ -214,7 +214,7 @@ fn every_reader_refuses_large_input_with_little_memory() {
         crate::common::file(&folder, name, line)
     };
     let (zeros, empty) = (line("zeros", "0", 1 << 22), line("empty", "{}", 20_000));
-    let (plain, built) = (large("plain", b""), large("built", b"PSCB"));
+    let (plain, built) = (large("plain", b"xx"), large("built", b"PSCB"));
     let (snapshot, listing) = (large("state", b"PSCS"), large("a.pasc.listing", b""));
     let cases: [(&[&str], &str); 11] = [
         (&["check", &plain], "a source file has at most 1048576"),
@@ -252,7 +252,7 @@ fn every_reader_refuses_large_input_with_little_memory() {
     ];
     for (args, said) in cases {
         let mut limited = Command::new("sh");
-        limited.args(["-c", r#"ulimit -v 1500000; exec "$@" < /dev/zero"#, "sh"]);
+        limited.args(["-c", r#"ulimit -v 1500000; (printf xx; cat /dev/zero) | "$@""#, "sh"]);
         limited.arg(crate::common::executable()).args(args);
         let output = limited.current_dir(crate::common::root()).output();
         let output = output.expect("the command starts");

@@ -114,7 +114,7 @@ fn after_a_kill_or_an_error_at_any_call_a_rerun_counts_each_record_once() {
     );
     desk.pay("in/2.csv", "bob,1");
     desk.must("run");
-    desk.pay("in/3.csv", "bob,2");
+    desk.pay("in/3.csv", "bob,4");
     let files = [
         "books.state",
         "books.state.previous",
