@@ -252,7 +252,11 @@ fn every_reader_refuses_large_input_with_little_memory() {
     ];
     for (args, said) in cases {
         let mut limited = Command::new("sh");
-        limited.args(["-c", r#"ulimit -v 1500000; (printf xx; cat /dev/zero) | "$@""#, "sh"]);
+        limited.args([
+            "-c",
+            r#"ulimit -v 1500000; (printf xx; cat /dev/zero) | "$@""#,
+            "sh",
+        ]);
         limited.arg(crate::common::executable()).args(args);
         let output = limited.current_dir(crate::common::root()).output();
         let output = output.expect("the command starts");
