@@ -59,6 +59,7 @@ enum Command {
     New(commands::new::NewArgs),
     Check(source::check::CheckArgs),
     Run(Box<RunArgs>),
+    History(commands::history::HistoryArgs),
     Verify(commands::verify::VerifyArgs),
     Explain(commands::explain::ExplainArgs),
     Fmt(commands::fmt::FmtArgs),
@@ -148,7 +149,7 @@ fn main() -> ExitCode {
                 Ok(Code::Done)
                 | Err(Failed {
                     code: Code::Done, ..
-                }) if matches.subcommand_name() == Some("run") => {
+                }) if matches!(matches.subcommand_name(), Some("run" | "history")) => {
                     Err(Damaged("the exit code").into())
                 }
                 ended => ended,
@@ -212,6 +213,12 @@ fn dispatch(command: &Command) -> Result<Code, Failed> {
             )) => Ok(*again),
             _ => Err(DAMAGED.into()),
         }),
+        Command::History(args) => match parse().map(|(cli, _)| cli.command) {
+            Ok(Command::History(again)) => {
+                pasc_console::exit::end(commands::history::history(args, &again)?)
+            }
+            _ => Err(DAMAGED.into()),
+        },
         Command::Verify(args) => commands::verify::verify(args),
         Command::Explain(args) => commands::explain::explain(args),
         Command::Fmt(args) => commands::fmt::fmt(args),

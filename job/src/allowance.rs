@@ -1,5 +1,6 @@
 //! One entry of `allow`: a cause of doubt, everywhere or only in one file or line.
 
+use crate::read::as_seen;
 use pasc_console::links::resolved;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::near::did_you_mean;
@@ -27,9 +28,9 @@ fn reach(cause: Cause) -> Reach {
         Failed | Refused | Malformed | NoHandler | Late | CaughtLimit | Overlap | ChangedRecord => {
             Reach::Line
         }
-        Undelivered | MissingFile | NothingNew | NoTime | PendingTimer | InvalidDate
-        | UnlearnedFile | DroppedParameter | ChangedProgram | DroppedEntries | QuietInput
-        | BrokenInvariant | UncheckedInvariant => Reach::Run,
+        Undelivered | MissingFile | OutdatedResult | NothingNew | NoTime | PendingTimer
+        | InvalidDate | UnlearnedFile | DroppedParameter | ChangedProgram | DroppedEntries
+        | QuietInput | BrokenInvariant | UncheckedInvariant => Reach::Run,
         _ => Reach::File,
     }
 }
@@ -108,6 +109,19 @@ impl Allowance {
             cause: self.cause,
             place: Some(format!("{}{}", file.display(), &place[name.len()..])),
         })
+    }
+
+    /// The same with its file named as a replay names it.
+    pub(crate) fn for_replay<'f>(
+        &self,
+        folder: &Path,
+        files: impl Iterator<Item = &'f PathBuf>,
+    ) -> Allowance {
+        let mut exact = self.respelt(folder, files).unwrap_or_else(|| self.clone());
+        if let Some(place) = &mut exact.place {
+            *place = as_seen(folder, Path::new(place)).display().to_string();
+        }
+        exact
     }
 
     /// How to allow this doubt in fewer places, if that is possible.

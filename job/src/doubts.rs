@@ -9,7 +9,6 @@ use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Wording, setting};
 use std::collections::BTreeMap;
-use std::path::Path;
 
 /// Further doubts with the same cause are only counted.
 const MAX_SHOWN: u64 = 10;
@@ -27,9 +26,8 @@ pub struct Policy {
 impl Policy {
     pub(crate) fn of(job: &Job) -> Policy {
         let mut policy = Policy::allowing(&job.args.recorded.doubts);
-        let folder = job.file.as_deref().and_then(Path::parent);
         for it in &mut policy.allowed {
-            if let Some(exact) = it.respelt(folder.unwrap_or(Path::new("")), job.files()) {
+            if let Some(exact) = it.respelt(job.folder(), job.files()) {
                 *it = exact;
             }
         }
@@ -141,7 +139,7 @@ impl Tally {
 }
 
 /// Names a few files, or the first and the last of many.
-pub(crate) fn some_of(names: &[impl AsRef<str>]) -> Option<String> {
+pub fn some_of(names: &[impl AsRef<str>]) -> Option<String> {
     let names = Vec::from_iter(names.iter().map(AsRef::as_ref));
     match &names[..] {
         [] => None,

@@ -1,14 +1,16 @@
 //! The description of a run, whether it comes from the command line, a job file or the first line of a snapshot.
 
 use crate::options::files::FileArgs;
-use crate::options::printing::{Format, PrintArgs};
+use crate::options::printing::{Format, OutputArgs, PrintArgs};
 use crate::options::table::TableArgs;
 use crate::options::{HistoryArgs, JobArgs};
 use pasc_console::exit::Failed;
+use pasc_console::links::resolved;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::phrase;
 use pasc_traces::phrase::setting;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 /// In the name of a result, this stands for the number of the run.
 pub(crate) const RUN: &str = "{run}";
@@ -25,6 +27,8 @@ pub struct Job {
     pub outputs: Vec<Output>,
     /// The file that carries the state from one run to the next.
     pub state: Option<PathBuf>,
+    /// How long its history keeps a run, unless it keeps all.
+    pub keeps_history: Option<Duration>,
     /// The parameters that only the command line sets.
     pub(crate) passed_params: Vec<String>,
 }
@@ -54,6 +58,8 @@ pub struct Output {
     pub(crate) line: usize,
     pub message: String,
     pub file: PathBuf,
+    /// Its name in the job file, and its settings there.
+    pub(crate) declared: (String, OutputArgs),
     /// The names in braces for which no parameter was given.
     pub(crate) lacking: Vec<String>,
     pub format: Format,
@@ -81,6 +87,7 @@ impl Job {
             }],
             outputs: Vec::new(),
             state: None,
+            keeps_history: None,
             passed_params: Vec::new(),
             args,
         }
@@ -88,6 +95,12 @@ impl Job {
 
     pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
         self.inputs.iter().flat_map(|input| &input.files)
+    }
+
+    /// That of the job file.
+    pub(crate) fn folder(&self) -> &Path {
+        let folder = self.file.as_deref().and_then(Path::parent);
+        folder.unwrap_or(Path::new(""))
     }
 
     /// Whether any input holds another system's records.
@@ -155,9 +168,18 @@ pub fn find_process(addresses: &[&str], address: &str) -> Result<usize, Failed> 
     })
 }
 
-/// The state before the last run.
-pub(crate) fn previous(state: &Path) -> PathBuf {
-    state.with_added_extension("previous")
+/// The folder with the history of a state: `books.history` for `books.state`. If the state is a link, it is beside the file itself.
+pub(crate) fn history_of(state: &Path) -> PathBuf {
+    let state = if state.is_symlink() {
+        &resolved(state)
+    } else {
+        state
+    };
+    if state.extension().is_some_and(|it| it == "state") {
+        state.with_extension("history")
+    } else {
+        state.with_added_extension("history")
+    }
 }
 
 /// The name of a result in a run.

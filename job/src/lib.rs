@@ -6,10 +6,12 @@
 //!
 //! [`world`] runs two instances of these stages side by side, and commits the results only if they agree and there is no doubt.
 //! [`replay`] runs one, for tools that only need to know what the machine gets.
+//! [`books`] repeats the runs in a job's history, to prove, undo or correct them.
 //!
 //! This crate is internal to pasc, and has no stable API.
 
 mod allowance;
+pub mod books;
 pub mod code_check;
 pub mod doubts;
 pub mod feed;

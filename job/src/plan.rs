@@ -2,6 +2,7 @@
 
 use crate::doubts::Policy;
 use crate::feed::{Reading, Source};
+use crate::identity::places::Locator;
 use crate::job::{Job, find_process};
 use crate::machine::Subject;
 use crate::options::params::{limits, params};
@@ -62,6 +63,8 @@ pub enum Delivery {
     Print,
     /// Only the run's watcher gets the outputs.
     Withhold,
+    /// In a replay, the results and the other outputs stay in memory.
+    Keep,
 }
 
 /// What a run shows besides its outputs.
@@ -180,8 +183,7 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
     if job.files().filter(|file| file.as_os_str() == "-").count() > 1 {
         return Err(Failed::usage("stdin can be read only once"));
     }
-    let folder = job.file.as_deref().and_then(Path::parent);
-    let folder = folder.unwrap_or(Path::new(""));
+    let folder = job.folder();
     let sources = job.inputs.iter().map(|input| {
         let source = Source::new(input.files.clone(), &input.args, programs, folder);
         let mut source = source.map_err(|failed| failed.in_table(input.line))?;
@@ -204,6 +206,7 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
         doubts: doubts.collect(),
         sources: sources.collect::<Result<_, Failed>>()?,
         folder: folder.to_owned(),
+        locator: Locator::new(folder),
         skips_copies: Policy::of(job).allows_somewhere(Cause::CopiedFile),
         ..Reading::default()
     })

@@ -2,7 +2,6 @@
 
 use crate::job::{Output, RUN};
 use crate::options::printing::Format;
-use crate::plan::Plan;
 use crate::printer::Printing;
 use crate::read::{Records, Stream, find_message, intake};
 use pasc_console::exit::Failed;
@@ -131,7 +130,7 @@ impl ResultFile {
     }
 
     /// Refuses to replace a file that holds something else than earlier results.
-    pub(crate) fn protect(&self, plan: &Plan) -> Result<(), Failed> {
+    pub(crate) fn protect(&self, replaces: bool) -> Result<(), Failed> {
         if let Some(name) = self.lacking.first() {
             let path = self.path.display();
             return Err(Failed::usage(phrase!(
@@ -140,7 +139,7 @@ impl ResultFile {
             )));
         }
         protect_inputs(&self.path)?;
-        if !holds_trace(&self.path) && (plan.replaces || self.has_own_layout() == Some(true)) {
+        if !holds_trace(&self.path) && (replaces || self.has_own_layout() == Some(true)) {
             return Ok(());
         }
         let fields = Vec::from_iter(self.fields.iter().map(String::as_str));

@@ -4,7 +4,7 @@ use super::ledger::explain::shown_record;
 use super::ledger::{Ledger, Verdict};
 use super::{Feed, Reading};
 use crate::identity::entries::Earlier;
-use crate::identity::places::is_pipe;
+use crate::identity::versions::{Rows, Version};
 use crate::read::digest::Digest;
 use crate::read::{Files, FinishedFile, Parser, Step, intake};
 use pasc_traces::doubt::Doubt;
@@ -28,19 +28,20 @@ impl Reading {
             || (0..self.sources.len()).any(|other| other != index && may_share(other))
     }
 
-    pub(crate) fn can_reread(&self, path: &Path) -> bool {
-        !is_pipe(path) || self.pipes.contains_key(path)
-    }
-
-    /// Reads a file apart from the run, which is left to report its doubts.
+    /// Reads a file apart from the run, which is left to report its doubts. With a `copy`, it reads that instead.
     pub(crate) fn digests(
         &self,
         source: usize,
         path: &Path,
+        copy: Option<&Version>,
         whose: &[Whose],
     ) -> Result<(Vec<Digest>, FinishedFile), Problem> {
+        let open = match copy {
+            Some(copy) => self.opener_of_copy(&copy.sha256),
+            None => self.opener(source, Arc::new(intake::open)),
+        };
         let files = Files {
-            open: self.opener(Arc::new(intake::open)),
+            open,
             identifies: true,
             ..Files::new([path.to_owned()], self.sources[source].options.clone())
         };
@@ -50,7 +51,10 @@ impl Reading {
             match parser.step_into(&mut record) {
                 Ok(Step::Record(..)) => digests.extend(parser.digester().map(|it| it.digest)),
                 Ok(Step::Skipped) | Err(Problem::Malformed(_)) => _ = parser.take_doubt(),
-                Ok(Step::End) => return Ok((digests, parser.finished_files()[0].clone())),
+                Ok(Step::End) => {
+                    let digests = Rows::select(copy.and_then(|it| it.rows.as_ref()), digests);
+                    return Ok((digests, parser.finished_files()[0].clone()));
+                }
                 Err(problem) => return Err(problem),
             }
         }
@@ -125,6 +129,8 @@ impl<'a> Feed<'a> {
         ledger.turn_to(index);
         self.doubts
             .extend(ledger.end(&finished.outline, &self.processes)?);
+        self.doubts
+            .extend(ledger.retract([index, file], &self.processes)?);
         Ok(())
     }
 }

@@ -6,133 +6,28 @@
 mod checked;
 mod known;
 mod ledger;
+mod reading;
 mod rows;
 mod way_in;
 
 pub(crate) use checked::unconfirmed;
 pub use checked::{Records, skippable};
+pub use reading::{OpenCopy, Reading, Source};
 pub(crate) use way_in::for_both_sides;
 pub use way_in::way_in;
 
 use crate::identity::entries::Earlier;
 use crate::identity::shapes::Shapes;
-use crate::identity::{Identity, Known};
-use crate::options::files::{FileArgs, Order};
 use crate::read::intake::Opener;
 use crate::read::{Files, FinishedFile, Form, Parser, Remarks, Step};
 use ledger::Ledger;
-use pasc_console::exit::Failed;
 use pasc_traces::doubt::Doubt;
-use pasc_traces::options::Options;
 use pasc_traces::{Problem, Record, Unusable, Whose, shown};
-use pasc_vm::Program;
 use rows::Rows;
-use std::collections::{BTreeMap, VecDeque};
-use std::io::Cursor;
+use std::collections::VecDeque;
 use std::num::NonZeroU32;
 use std::ops::Range;
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
-
-/// What a run reads.
-#[derive(Clone, Default)]
-pub struct Reading {
-    /// One for each input; at least one.
-    pub sources: Vec<Source>,
-    /// `@file` is relative to this folder.
-    pub folder: PathBuf,
-    /// What is doubtful about the choice of files.
-    pub doubts: Vec<Doubt>,
-    /// The bytes of the pipes that have been read ahead.
-    pub pipes: BTreeMap<PathBuf, Arc<[u8]>>,
-    /// Set if the run continues from the state of a job.
-    pub known: Option<Known>,
-    /// Whether the records of a copied file may be left out, so that each file must be examined in advance.
-    pub skips_copies: bool,
-}
-
-#[derive(Clone)]
-pub struct Source {
-    /// Empty if the state of a job has them all.
-    pub files: Vec<PathBuf>,
-    pub options: Options,
-    pub order: Option<Order>,
-    pub(crate) identity: Identity,
-}
-
-impl Reading {
-    pub fn of_trace(trace: &Path) -> Reading {
-        Reading {
-            sources: vec![Source {
-                files: vec![trace.to_owned()],
-                options: Options::default(),
-                order: None,
-                identity: Identity::default(),
-            }],
-            ..Reading::default()
-        }
-    }
-
-    /// Leaves all but the pipes that have been read ahead to another opener.
-    pub(crate) fn opener(&self, open: Opener) -> Opener {
-        let pipes = self.pipes.clone();
-        Arc::new(move |path| match pipes.get(path) {
-            Some(bytes) => Ok(Box::new(Cursor::new(bytes.clone()))),
-            None => open(path),
-        })
-    }
-
-    pub fn files(&self) -> impl Iterator<Item = &PathBuf> {
-        self.sources.iter().flat_map(|source| &source.files)
-    }
-
-    /// Whether any input holds another system's records.
-    pub fn is_foreign(&self) -> bool {
-        self.sources
-            .iter()
-            .any(|source| source.options.is_foreign())
-    }
-
-    pub(crate) fn has_times(&self) -> bool {
-        self.sources.iter().any(Source::has_times)
-    }
-
-    pub(crate) fn merges_inputs(&self) -> bool {
-        self.sources
-            .windows(2)
-            .any(|pair| pair.iter().all(Source::is_merged))
-    }
-
-    /// Whether the ordinals that the records get from their files are not those of the run.
-    pub(crate) fn is_rearranged(&self) -> bool {
-        self.sources.len() > 1 || self.sources[0].order.is_some()
-    }
-}
-
-impl Source {
-    /// `folder` is that of the job file.
-    pub fn new(
-        files: Vec<PathBuf>,
-        args: &FileArgs,
-        programs: &[&Program],
-        folder: &Path,
-    ) -> Result<Source, Failed> {
-        Ok(Source {
-            files,
-            options: args.options_for(programs)?,
-            order: args.order,
-            identity: Identity::new(args, folder),
-        })
-    }
-
-    fn has_times(&self) -> bool {
-        !self.options.is_foreign() || !self.options.time_fields.is_empty()
-    }
-
-    pub(crate) fn is_merged(&self) -> bool {
-        self.order.is_some() && self.has_times()
-    }
-}
 
 /// Where a record comes from.
 #[derive(Clone, Copy, Default)]
@@ -187,7 +82,7 @@ impl<'a> Feed<'a> {
         processes: Vec<Whose<'a>>,
         open: Opener,
     ) -> Result<Feed<'a>, Unusable> {
-        let mut feed = Feed::empty(reading, processes, reading.opener(open));
+        let mut feed = Feed::empty(reading, processes, open);
         let sources = &reading.sources;
         let mut start = 0;
         for group in sources.chunk_by(|left, right| left.is_merged() && right.is_merged()) {
@@ -238,11 +133,7 @@ impl<'a> Feed<'a> {
         if let Some(records) = self.given {
             return Feed::of_records(reading, records).ok();
         }
-        let is_file = |file: &PathBuf| file.as_os_str() != "-" && file.is_file();
-        if !reading
-            .files()
-            .all(|file| is_file(file) || reading.pipes.contains_key(file))
-        {
+        if !reading.files().all(|file| reading.can_reread(file)) {
             return None;
         }
         Feed::open(
@@ -284,10 +175,11 @@ impl<'a> Feed<'a> {
             return Ok(());
         }
         let files = Files {
-            takes_digests: self.reading.known.is_some() && !source.identity.is_table,
+            takes_digests: self.reading.known.is_some(),
             identifies: self.reading.compares(index),
-            open: self.open.clone(),
+            open: self.reading.opener(index, self.open.clone()),
             folder: self.reading.folder.clone(),
+            are_on_disk: source.kept.is_empty(),
             ..Files::new(source.files.clone(), source.options.clone())
         };
         let parser = self.parsers[index].insert(Parser::open(files, self.processes.clone())?);

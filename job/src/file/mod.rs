@@ -5,14 +5,14 @@
 mod beside;
 mod blame;
 pub mod keys;
-mod output;
+pub(crate) mod output;
 mod parse;
 pub mod patterns;
 
 pub use beside::with_settings_of_job;
 
 use crate::doubts::some_of;
-use crate::job::{Input, Job, previous};
+use crate::job::{Input, Job, history_of};
 use crate::options::files::FileArgs;
 use crate::options::printing::OutputArgs;
 use crate::options::settings::{Setting, Settings};
@@ -24,6 +24,7 @@ use patterns::Matches;
 use std::fmt::Display;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 pub const NAME: &str = "pasc.toml";
 pub(crate) const FORMAT: u64 = 1;
@@ -35,6 +36,7 @@ pub struct JobFile {
     pub program: PathBuf,
     /// With its line.
     state: Option<(PathBuf, usize)>,
+    keeps_history: Option<Duration>,
     entries: Vec<Entry>,
     inputs: Vec<Table>,
     outputs: Vec<Table>,
@@ -82,6 +84,8 @@ pub struct Changes {
     pub options: JobArgs,
     /// Other files for the named input, or for the only one, relative to the working directory.
     pub files: Vec<(Option<String>, PathBuf)>,
+    /// Whether the other inputs get no files, as in a recount.
+    pub has_only_given_files: bool,
 }
 
 /// Whether a file is called `pasc.toml` or `NAME.pasc.toml`.
@@ -124,6 +128,7 @@ impl JobFile {
             inputs: Vec::new(),
             outputs: Vec::new(),
             state: None,
+            keeps_history: self.keeps_history,
             passed_params: Vec::from_iter(passed.map(|(name, _)| name.clone())),
         };
         for (table, matches) in self.inputs.iter().zip(self.files(test, changes)?) {
@@ -197,7 +202,7 @@ impl JobFile {
                 self.expand(files, false)?;
         }
         for (input, matches) in self.inputs.iter().zip(&mut all) {
-            if matches.files.is_empty() {
+            if matches.files.is_empty() && !changes.has_only_given_files {
                 let repeats = layered::<HistoryArgs>([&input.entries[..]]).repeats;
                 let may_be_quiet = self.state.is_some() && test.is_none() && !repeats;
                 *matches = self.expand(&input.files, may_be_quiet)?;
@@ -232,6 +237,9 @@ impl JobFile {
             let failed =
                 |error| unreadable(&self.path, files.line, &self.folder().join(name), &error);
             let mut found = patterns::expand(self.folder(), name);
+            if let (Ok(found), Some(state)) = (&mut found, self.state_file()) {
+                found.leave_out(&history_of(state));
+            }
             if !may_be_quiet {
                 found = found.and_then(Matches::at_least_one);
             }
@@ -254,9 +262,9 @@ impl JobFile {
         if !args.process.is_empty() {
             return wrong("a state holds one process, so this job cannot have `process`");
         }
-        if self.is_used(job, file) || self.is_used(job, &previous(file)) {
+        if self.is_used(job, file) {
             return wrong(
-                "the state or its `.previous` is also an input of this job, or matches an input's pattern; choose another name or folder",
+                "the state is also an input of this job, or matches an input's pattern; choose another name or folder",
             );
         }
         if file.exists() && !file.is_file() {
@@ -283,6 +291,10 @@ impl JobFile {
         all.chain(of_tests.map(|(_, files)| files))
             .flat_map(|files| &files.names)
             .any(|name| patterns::covers(self.folder(), name, file))
+    }
+
+    pub fn state_file(&self) -> Option<&Path> {
+        self.state.as_ref().map(|(file, _)| &**file)
     }
 
     pub fn writes_files(&self) -> bool {

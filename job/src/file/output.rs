@@ -1,7 +1,7 @@
 //! The file and the format of an `[output]`. A result is what its name says, or is refused.
 
 use super::{JobFile, Table, at};
-use crate::job::{Job, Output, RUN, numbered, previous};
+use crate::job::{Job, Output, RUN, history_of, numbered};
 use crate::options::printing::{Format, OutputArgs};
 use pasc_console::exit::Failed;
 use pasc_console::file_kind::check_name;
@@ -12,34 +12,34 @@ impl JobFile {
     pub(super) fn output(
         &self,
         table: &Table,
-        mut args: OutputArgs,
+        args: OutputArgs,
         job: &Job,
     ) -> Result<Output, Failed> {
         let wrong = |problem: &str| Err(at(&self.path, table.files.line, problem));
-        let file = match &table.files.names[..] {
+        let output = match &table.files.names[..] {
             [name] if name == "-" => {
                 return wrong("to print a message on stdout, give it no `[output]`");
             }
-            [name] => match with_params(name, job) {
-                Ok(name) => self.folder().join(name),
+            [name] => match Output::new(&table.name, (self.folder(), name), args, job) {
+                Ok(output) => output,
                 Err(problem) => return wrong(&problem),
             },
             _ => return wrong("an output has one file"),
         };
-        let place = resolved(&file);
-        let mut states = job
-            .state
-            .iter()
-            .flat_map(|file| [file.clone(), previous(file)]);
-        if states.any(|state| resolved(&state) == place) {
-            return wrong("this file holds the job's state; choose another name for the result");
+        let file = &output.file;
+        let place = resolved(file);
+        let mut states = (job.state.iter()).flat_map(|file| [file.clone(), history_of(file)]);
+        if states.any(|state| place.starts_with(resolved(&state))) {
+            return wrong(
+                "this file holds the job's state or history; choose another name for the result",
+            );
         }
         if job.state.is_none() && table.files.names[0].contains(RUN) {
             return wrong(
                 "only a job with a `state` counts its runs, so the name cannot have `{run}`",
             );
         }
-        if self.is_used(job, &numbered(&file, 1)) {
+        if self.is_used(job, &numbered(file, 1)) {
             return wrong(&format!(
                 "{} is also an input of this job, or matches an input's pattern; choose another name or folder for the result",
                 file.display()
@@ -54,6 +54,23 @@ impl JobFile {
         {
             return wrong("another output has the same file; each type of message needs its own");
         }
+        Ok(Output {
+            line: table.line,
+            ..output
+        })
+    }
+}
+
+impl Output {
+    /// `name` is relative to `folder`, and can have placeholders. The error says what is wrong with it.
+    pub(crate) fn new(
+        message: &str,
+        (folder, name): (&Path, &str),
+        mut args: OutputArgs,
+        job: &Job,
+    ) -> Result<Output, String> {
+        let declared = (name.to_owned(), args.clone());
+        let file = folder.join(with_params(name, job)?);
         let is_gzipped = has_extension(&file, "gz");
         let content = if is_gzipped {
             file.with_extension("")
@@ -61,39 +78,34 @@ impl JobFile {
             file.clone()
         };
         if !has_extension(&content, "tsv") {
-            check_name(&content).or_else(|problem| wrong(&problem).map(drop))?;
+            check_name(&content)?;
         } else if !["tab", "\t", "\\t"]
             .contains(&&**args.table.delimiter.get_or_insert("tab".to_owned()))
         {
-            return wrong(
-                "a `.tsv` file has tabs between its columns; change the name, or remove `delimiter`",
-            );
+            return Err("a `.tsv` file has tabs between its columns; change the name, or remove `delimiter`".to_owned());
         }
         let is_text = has_extension(&content, "txt");
-        let Some(format) = args
-            .format
-            .or(Format::of_name(&content))
-            .or(is_text.then_some(Format::Lines))
-        else {
-            return wrong(
-                "the name must end in `.csv`, `.tsv`, `.jsonl` or `.txt`, unless the table has a key such as `format = \"csv\"`",
-            );
-        };
+        let format = args.format.or(Format::of_name(&content));
+        let format = format.or(is_text.then_some(Format::Lines)).ok_or(
+            "the name must end in `.csv`, `.tsv`, `.jsonl` or `.txt`, unless the table has a key such as `format = \"csv\"`",
+        )?;
         if !format.fits(&content) || is_gzipped && format == Format::Frames {
-            return wrong(
-                "this name says another format than the key `format`; change one of them",
+            return Err(
+                "this name says another format than the key `format`; change one of them"
+                    .to_owned(),
             );
         }
         Ok(Output {
-            line: table.line,
-            message: table.name.clone(),
+            line: 0,
+            message: message.to_owned(),
             file,
+            declared,
             format,
             args: args.print,
             table: args.table,
             is_gzipped,
             is_replaceable: args.replaceable,
-            lacking: lacking(&table.files.names[0], job),
+            lacking: lacking(name, job),
         })
     }
 }

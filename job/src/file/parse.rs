@@ -7,16 +7,25 @@ use crate::options::{InputArgs, JobArgs, RecordedArgs};
 use clap::{Args, Command};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
+use pasc_traces::spelling::times;
 use std::fmt::Display;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 use toml::Spanned;
 use toml::de::{DeString, DeTable, DeValue};
 
 type Key<'t> = Spanned<DeString<'t>>;
 
 /// The keys at the top that are not options.
-const OWN_KEYS: [&str; 7] = [
-    "format", "program", "state", "input", "output", "test", "ignore",
+const OWN_KEYS: [&str; 8] = [
+    "format",
+    "program",
+    "state",
+    "keep-history",
+    "input",
+    "output",
+    "test",
+    "ignore",
 ];
 
 /// The members of a table, as they stand in the file.
@@ -66,6 +75,10 @@ impl Reader<'_> {
                 "format" => {}
                 "program" => job.program = self.program(key, value)?,
                 "state" => job.state = Some((self.one_file(key, value)?, self.line(key))),
+                "keep-history" if !top.contains_key("state") => {
+                    return Err(self.wrong(key, "only a job with a `state` has a history"));
+                }
+                "keep-history" => job.keeps_history = Some(self.duration(key, value)?),
                 "ignore" => {
                     let names = self.files(key, value)?.names;
                     job.ignored = names.iter().map(|name| self.beside(name)).collect();
@@ -111,6 +124,18 @@ impl Reader<'_> {
             _ => format!("`format` is the version of this file, and must be the number {FORMAT}"),
         };
         Err(self.wrong(key, problem))
+    }
+
+    fn duration(&self, key: &Key, value: &DeValue) -> Result<Duration, Failed> {
+        let micros = value.as_str().and_then(times::span);
+        let problem = format!(
+            "`{}`: expected a duration in quotes, such as \"90d\"",
+            key.get_ref()
+        );
+        let micros = micros.and_then(|micros| u64::try_from(micros).ok());
+        micros
+            .map(Duration::from_micros)
+            .ok_or_else(|| self.wrong(key, problem))
     }
 
     fn program(&self, key: &Key, value: &DeValue) -> Result<PathBuf, Failed> {

@@ -46,6 +46,20 @@ impl Matches {
         self.patterns.extend(other.patterns);
     }
 
+    /// Drops the files in a folder from the matches of one pattern.
+    pub(super) fn leave_out(&mut self, folder: &Path) {
+        let name = folder.file_name();
+        let is_outside = |file: &PathBuf| {
+            let mut above = file.ancestors();
+            !above.any(|it| it.file_name() == name && resolved(it) == resolved(folder))
+        };
+        self.files.retain(is_outside);
+        self.near_misses.retain(is_outside);
+        for (_, count) in &mut self.patterns {
+            *count = self.files.len();
+        }
+    }
+
     pub(super) fn at_least_one(self) -> io::Result<Matches> {
         match (&self.files[..], self.near_misses.first()) {
             ([], None) => Err(io::Error::other("no file matches this pattern")),

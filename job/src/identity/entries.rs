@@ -2,6 +2,7 @@
 
 use crate::read::digest::{DIGEST_BYTES, Digest};
 use std::collections::HashMap;
+use std::convert::Infallible;
 use std::iter::successors;
 use std::sync::Arc;
 
@@ -9,6 +10,9 @@ use std::sync::Arc;
 pub(crate) const ENTRY_BYTES: usize = DIGEST_BYTES + 3;
 pub(crate) const MAX_FILES: usize = 1 << 24;
 pub(crate) const MAX_RECENT: usize = u32::MAX as usize;
+
+/// Each level of the stored entries is at least this many times as large as the next.
+const LEVEL_RATIO: usize = 4;
 
 pub(crate) type Entry = [u8; ENTRY_BYTES];
 
@@ -19,10 +23,14 @@ pub(crate) struct Earlier {
     pub(crate) line: u32,
 }
 
-/// Those of the state are sorted, so they need no index. Those of this run have one.
+/// The entries of earlier runs, in sorted levels. A state has one. A replay adds one for each run, and merges those of similar size.
+#[derive(Clone, Default)]
+pub(crate) struct Stored(Vec<Arc<Vec<Entry>>>);
+
+/// The stored entries, and those of this run, which have an index.
 #[derive(Default)]
 pub(crate) struct Entries {
-    stored: Arc<Vec<Entry>>,
+    stored: Stored,
     recent: Vec<Recent>,
     /// The last recent entry with each start of an id.
     latest: HashMap<u64, u32, foldhash::fast::RandomState>,
@@ -33,7 +41,7 @@ pub(crate) struct Entries {
 struct Recent {
     entry: Entry,
     line: u32,
-    /// The one before it with the same start, or a number beyond all.
+    /// The index of the previous entry with the same start, or `u32::MAX`.
     previous: u32,
 }
 
@@ -65,8 +73,96 @@ impl Recent {
     }
 }
 
+impl Stored {
+    pub(crate) fn add(&mut self, mut entries: Vec<Entry>) {
+        if entries.is_empty() {
+            return;
+        }
+        if !entries.is_sorted() {
+            entries.sort_unstable_by_key(|it| (digest_of(it).start(), *it));
+        }
+        while let Some(last) = self
+            .0
+            .pop_if(|last| last.len() < LEVEL_RATIO * entries.len())
+        {
+            entries = merged(&last, &entries);
+        }
+        self.0.push(entries.into());
+    }
+
+    pub(crate) fn retain(&mut self, keeps: impl Fn(&Entry) -> bool) {
+        for level in &mut self.0 {
+            Arc::make_mut(level).retain(&keeps);
+        }
+    }
+
+    /// The entries that have the id of this digest.
+    #[inline]
+    pub(crate) fn with_id(&self, digest: Digest) -> impl Iterator<Item = (Digest, Earlier)> {
+        let start = digest.start();
+        let candidates = self.0.iter().flat_map(move |level| {
+            let first = level.partition_point(|it| digest_of(it).start() < start);
+            let rest = level[first..].iter().map(Recent::of_stored);
+            rest.take_while(move |(own, _)| own.start() == start)
+        });
+        candidates.filter(move |(own, _)| own.id() == digest.id())
+    }
+
+    /// Gives all entries in their order, in pieces.
+    pub(crate) fn each_sorted<E>(
+        &self,
+        take: impl FnMut(&[Entry]) -> Result<(), E>,
+    ) -> Result<(), E> {
+        let Some((first, others)) = self.0.split_first() else {
+            return Ok(());
+        };
+        let rest = (others.iter().rev()).fold(Vec::new(), |all, level| merged(level, &all));
+        merge(first, &rest, take)
+    }
+
+    /// The number of entries, and their CRC-32.
+    pub(crate) fn checksum(&self) -> (u64, u32) {
+        let mut count = 0;
+        let mut crc = crc32fast::Hasher::new();
+        let Ok(()) = self.each_sorted(|piece| {
+            count += piece.len() as u64;
+            crc.update(piece.as_flattened());
+            Ok::<_, Infallible>(())
+        });
+        (count, crc.finalize())
+    }
+}
+
+fn merge<'e, E>(
+    mut left: &'e [Entry],
+    mut right: &'e [Entry],
+    mut take: impl FnMut(&[Entry]) -> Result<(), E>,
+) -> Result<(), E> {
+    while let Some(next) = right.first() {
+        // Most pieces are short, so the search starts near.
+        let mut bound = 1;
+        while left.get(bound).is_some_and(|it| it <= next) {
+            bound *= 2;
+        }
+        let length = left[..bound.min(left.len())].partition_point(|it| it <= next);
+        let (piece, rest) = left.split_at(length);
+        take(piece)?;
+        (left, right) = (right, rest);
+    }
+    take(left)
+}
+
+fn merged(left: &[Entry], right: &[Entry]) -> Vec<Entry> {
+    let mut all = Vec::with_capacity(left.len() + right.len());
+    let Ok(()) = merge(left, right, |piece| {
+        all.extend_from_slice(piece);
+        Ok::<_, Infallible>(())
+    });
+    all
+}
+
 impl Entries {
-    pub(crate) fn new(stored: Arc<Vec<Entry>>) -> Entries {
+    pub(crate) fn new(stored: Stored) -> Entries {
         Entries {
             stored,
             ..Entries::default()
@@ -107,14 +203,9 @@ impl Entries {
         let recent = successors(self.latest.get(&start).and_then(at), move |it| {
             at(&it.previous)
         });
-        let first = self
-            .stored
-            .partition_point(|it| digest_of(it).start() < start);
-        let stored = self.stored[first..].iter().map(Recent::of_stored);
-        stored
-            .take_while(move |(own, _)| own.start() == start)
-            .chain(recent.map(Recent::parts))
-            .filter(move |(own, _)| own.id() == digest.id())
+        let recent = recent.map(Recent::parts);
+        let recent = recent.filter(move |(own, _)| own.id() == digest.id());
+        self.stored.with_id(digest).chain(recent)
     }
 
     /// The entries of this run, from this one on.
@@ -123,23 +214,14 @@ impl Entries {
     }
 
     pub(crate) fn all(&self) -> impl Iterator<Item = (Digest, Earlier)> {
-        let stored = self.stored.iter().map(Recent::of_stored);
-        stored.chain(self.recent_from(0))
+        let stored = self.stored.0.iter().flat_map(|level| level.iter());
+        stored.map(Recent::of_stored).chain(self.recent_from(0))
     }
 
-    /// Gives all entries in their order, in pieces.
-    pub(crate) fn each_sorted<E>(
-        &self,
-        mut take: impl FnMut(&[Entry]) -> Result<(), E>,
-    ) -> Result<(), E> {
-        let mut recent = Vec::from_iter(self.recent.iter().map(|it| it.entry));
-        recent.sort_unstable_by_key(|it| (digest_of(it).start(), *it));
-        let (mut left, mut right) = (&self.stored[..], &recent[..]);
-        while let Some(next) = right.first() {
-            let (piece, rest) = left.split_at(left.partition_point(|it| it <= next));
-            take(piece)?;
-            (left, right) = (right, rest);
-        }
-        take(left)
+    /// All entries, for the next run.
+    pub(crate) fn stored(&self) -> Stored {
+        let mut stored = self.stored.clone();
+        stored.add(self.recent.iter().map(|it| it.entry).collect());
+        stored
     }
 }

@@ -6,20 +6,20 @@
 pub(crate) mod entries;
 pub(crate) mod places;
 pub(crate) mod shapes;
+pub mod versions;
 
-use crate::file::patterns::covers;
 use crate::options::files::{FileArgs, Overlap, Scope};
 use crate::options::settings::Settings;
-use crate::read::digest::stamp;
-use entries::Entry;
+use crate::read::digest::{Digest, Outline, stamp};
+use entries::Stored;
 use pasc_console::links::resolved;
+use pasc_traces::Whose;
 use pasc_traces::literal::literal;
 use pasc_vm::Program;
 use serde::{Deserialize, Serialize};
 use shapes::Shapes;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 
 /// The settings under which the same file gives other digests. The others only follow the way in which a file is written.
 const RECIPE: [&str; 13] = [
@@ -58,11 +58,10 @@ pub struct Identity {
 }
 
 /// What the state of a job knows.
-#[derive(Clone, Default, PartialEq)]
+#[derive(Clone, Default)]
 pub struct Known {
     pub(crate) files: Vec<Seen>,
-    /// Sorted.
-    pub(crate) entries: Arc<Vec<Entry>>,
+    pub(crate) entries: Stored,
     pub(crate) shapes: Shapes,
 }
 
@@ -73,8 +72,10 @@ pub(crate) struct Seen {
     pub(crate) name: String,
     /// `None` for a pipe.
     pub(crate) place: Option<PathBuf>,
-    /// See [`Identity::is_astray`].
+    /// See [`places::Locator::is_astray`].
     pub(crate) is_astray: bool,
+    /// Whether it is a version that a recount has replaced. It has the entries of the records that no longer count.
+    pub(crate) is_retracted: bool,
     pub(crate) origin: Origin,
     pub(crate) learned: Learned,
 }
@@ -84,6 +85,8 @@ pub(crate) enum Origin {
     EarlierRun(u64),
     /// The index of its input, and its own among the files of that.
     ThisRun(usize, usize),
+    /// The same, and its index among the versions that this file replaces.
+    Replaced(usize, usize, usize),
 }
 
 /// What is known about the records of a file, besides their entries.
@@ -101,6 +104,26 @@ pub(crate) struct Learned {
     pub(crate) sum: u64,
     /// The records that have an entry.
     pub(crate) entries: u64,
+}
+
+impl Learned {
+    /// Without the entries, and without what [`Learned::cover`] adds.
+    pub(crate) fn of(identity: &Identity, digests: &[Digest]) -> Learned {
+        Learned {
+            input: identity.input.clone(),
+            recipe: identity.recipe,
+            rows: digests.len() as u64,
+            sum: digests.iter().fold(0, Digest::add_to),
+            ..Learned::default()
+        }
+    }
+
+    pub(crate) fn cover(&mut self, outline: &Outline, whose: &[Whose]) {
+        let stamps = whose.iter().flat_map(|whose| type_stamps(whose.program));
+        let used = stamps.filter(|(fingerprint, _)| outline.fingerprints.contains(fingerprint));
+        self.types = used.map(|(_, stamp)| stamp).collect();
+        self.columns = Some(outline.columns());
+    }
 }
 
 impl Identity {
@@ -128,21 +151,9 @@ impl Identity {
         }
     }
 
-    /// Whether a file is in none of the folders that are this input's sources, because its own was renamed or never one of them.
-    pub(crate) fn is_astray(&self, folder: &Path, place: Option<&Path>) -> bool {
-        let is_source = |own: &Path| {
-            let mut folders = self
-                .patterns
-                .iter()
-                .filter_map(|it| Path::new(it).parent()?.to_str());
-            own.is_dir() && (self.patterns.is_empty() || folders.any(|it| covers(folder, it, own)))
-        };
-        self.scope == Some(Scope::Folder) && !place.and_then(Path::parent).is_some_and(is_source)
-    }
-
     /// Whether the user has said that all records of this file are new.
     pub(crate) fn is_forced(&self, path: &Path) -> bool {
-        self.forced.contains(&resolved(path))
+        !self.forced.is_empty() && self.forced.contains(&resolved(path))
     }
 }
 

@@ -7,6 +7,7 @@ use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option};
 use pasc_traces::spelling::cited;
 use pasc_traces::text::encode;
+use sha2::{Digest, Sha256};
 use std::io::Write;
 
 #[derive(Clone, Copy, Default)]
@@ -21,18 +22,25 @@ pub(crate) struct Packing {
 pub(crate) struct Packer {
     encoding: Option<&'static Encoding>,
     lacks_mark: bool,
+    /// Takes the bytes before gzip, whose output can differ between computers.
+    hasher: Option<Sha256>,
     gzip: Option<GzEncoder<Vec<u8>>>,
 }
 
 impl Packer {
-    pub(crate) fn new(packing: Packing) -> Packer {
+    pub(crate) fn new(packing: Packing, takes_digest: bool) -> Packer {
         Packer {
             encoding: packing.encoding,
             lacks_mark: packing.has_mark,
+            hasher: takes_digest.then(Sha256::new),
             gzip: packing
                 .is_gzipped
                 .then(|| GzEncoder::new(Vec::new(), Compression::fast())),
         }
+    }
+
+    pub(crate) fn sha256(&self) -> Option<String> {
+        Some(pasc_traces::json::hex(&self.hasher.clone()?.finalize()))
     }
 
     /// Replaces whole lines by the bytes that the file gets for them now.
@@ -45,6 +53,9 @@ impl Packer {
             };
             let text = mark.to_owned() + &String::from_utf8_lossy(lines);
             *lines = encode(&text, encoding).ok_or_else(|| unwritable(&text, encoding))?;
+        }
+        if let Some(hasher) = &mut self.hasher {
+            hasher.update(&lines);
         }
         if let Some(gzip) = &mut self.gzip {
             let written = gzip.write_all(lines);

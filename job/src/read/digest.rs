@@ -26,7 +26,7 @@ const MAX_LAYOUTS: usize = 32;
 
 /// An *id* and a *detail*. With a key, they stand for that and for the content. Without one, they stand for the whole record and for its
 /// message. Two records are the same only if all 136 bits are.
-#[derive(Clone, Copy, Default, PartialEq, Eq, Hash)]
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(crate) struct Digest(pub(crate) [u8; DIGEST_BYTES]);
 
 impl Digest {
@@ -42,6 +42,12 @@ impl Digest {
         u64::from_be_bytes(std::array::from_fn(|index| self.0[index]))
     }
 
+    /// Adds a record to the sum that stands for the records of a file, in any order.
+    #[inline]
+    pub(crate) fn add_to(sum: u64, digest: &Digest) -> u64 {
+        sum.wrapping_add(digest.start())
+    }
+
     pub(crate) fn id(&self) -> &[u8] {
         &self.0[..ID_BYTES]
     }
@@ -54,6 +60,15 @@ impl Digest {
     pub(crate) fn has_message_of(&self, other: &Digest) -> bool {
         self.detail()[..MESSAGE_BYTES] == other.detail()[..MESSAGE_BYTES]
     }
+}
+
+/// How often each record occurs.
+pub(crate) fn counts(digests: &[Digest]) -> foldhash::HashMap<Digest, usize> {
+    let mut counts = foldhash::HashMap::default();
+    for digest in digests {
+        *counts.entry(*digest).or_default() += 1;
+    }
+    counts
 }
 
 pub(crate) fn stamp(bytes: &[u8]) -> u64 {

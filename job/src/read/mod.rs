@@ -18,6 +18,7 @@ pub use messages::find_message;
 pub use odd_rows::OddRow;
 pub use odd_rows::labels::head;
 pub(crate) use parser::Shape;
+pub(crate) use parser::as_seen;
 pub use parser::{Files, FinishedFile, Form, Parser, Remarks, Step};
 pub use reader::Reader;
 pub use records::{Found, Layout, Records, Wanted};

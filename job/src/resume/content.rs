@@ -1,10 +1,12 @@
 //! Reads an input before the run does, to find out whether the state has it already.
 
 use crate::feed::{Reading, way_in};
-use crate::identity::places::{is_pipe, name_of, place_of};
+use crate::identity::places::{is_pipe, name_of};
+use crate::identity::versions::{KeptFile, Version};
 use crate::read::intake::{self, Opener};
-use crate::read::{Files, Parser, Step, unpack};
+use crate::read::{Files, Parser, Step, as_seen, unpack};
 use crate::state::format::CountedFile;
+use crate::state::history::copies::version_of;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_traces::bounded::Bounded;
 use pasc_traces::{Whose, json, shown};
@@ -19,15 +21,15 @@ const MAX_HEADER_BYTES: u64 = 1 << 20;
 const PIECE_BYTES: u64 = 1 << 16;
 const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
-/// A file of an input that does not repeat.
-pub(super) struct Found {
+/// A file of an input, or a copy of one in the history.
+pub(crate) struct Found {
     /// The index of that input.
-    pub(super) source: usize,
-    pub(super) path: PathBuf,
-    pub(super) name: String,
-    pub(super) place: Option<PathBuf>,
-    pub(super) content: Content,
-    open: Opener,
+    pub(crate) source: usize,
+    pub(crate) path: PathBuf,
+    pub(crate) kept: KeptFile,
+    pub(crate) place: Option<PathBuf>,
+    pub(super) is_copy: bool,
+    pub(crate) open: Opener,
     text_digest: OnceCell<String>,
 }
 
@@ -40,21 +42,28 @@ pub(super) enum Part {
 }
 
 impl Found {
-    pub(super) fn all(reading: &Reading) -> Result<Vec<Found>, Failed> {
-        let open = reading.opener(Arc::new(intake::open));
+    pub(crate) fn all(reading: &Reading) -> Result<Vec<Found>, Failed> {
         let mut all = Vec::new();
         for (index, source) in reading.sources.iter().enumerate() {
-            for path in source.files.iter().filter(|_| !source.identity.is_table) {
-                let content = open(path)
+            let open = reading.opener(index, Arc::new(intake::open));
+            for path in &source.files {
+                let version = open(path)
                     .and_then(|file| unpack(file))
-                    .and_then(Content::of);
-                let name = name_of(&reading.folder, path);
+                    .and_then(version_of);
+                let file = name_of(&reading.folder, path);
+                let seen_as = as_seen(&reading.folder, path).display().to_string();
                 all.push(Found {
                     source: index,
                     path: path.clone(),
-                    place: place_of(&reading.folder, &name),
-                    name,
-                    content: content.map_err(|error| Failed::read(shown(path, "stdin"), &error))?,
+                    place: reading.locator.place(&file),
+                    kept: KeptFile {
+                        seen_as: (seen_as != file).then_some(seen_as),
+                        ..KeptFile::new(
+                            file,
+                            version.map_err(|error| Failed::read(shown(path, "stdin"), &error))?,
+                        )
+                    },
+                    is_copy: false,
                     open: open.clone(),
                     text_digest: OnceCell::new(),
                 });
@@ -63,21 +72,24 @@ impl Found {
         Ok(all)
     }
 
-    pub(super) fn unreadable(&self, error: &io::Error) -> Failed {
-        Failed::read(shown(&self.path, "stdin"), error)
+    pub(super) fn of_copy(reading: &Reading, source: usize, kept: &KeptFile) -> Found {
+        Found {
+            source,
+            path: kept.path().to_owned(),
+            place: reading.locator.place(&kept.file),
+            kept: kept.clone(),
+            is_copy: true,
+            open: reading.opener_of_copy(&kept.version.sha256),
+            text_digest: OnceCell::new(),
+        }
     }
 
-    /// As the state is to remember it, but without its records.
-    pub(super) fn counted(&self, run: u64) -> CountedFile {
-        CountedFile {
-            file: self.name.clone(),
-            run,
-            records: 0,
-            bytes: self.content.bytes,
-            sha256: self.content.sha256.clone(),
-            text_sha256: String::new(),
-            learned: None,
-        }
+    pub(super) fn sha256(&self) -> &String {
+        &self.kept.version.sha256
+    }
+
+    pub(super) fn unreadable(&self, error: &io::Error) -> Failed {
+        Failed::read(shown(&self.path, "stdin"), error)
     }
 
     /// Looks for an earlier file whose records are unknown, saved in another way or with more lines.
@@ -88,13 +100,13 @@ impl Found {
     ) -> Result<Option<Part>, Failed> {
         let find = || {
             if !earlier.text_sha256.is_empty() && self.text_digest.get().is_none() {
-                _ = self
-                    .text_digest
-                    .set(Content::text_digest(&self.open, &self.path)?);
+                _ = self.text_digest.set(text_digest(&self.open, &self.path)?);
             }
             match self.text_digest.get() == Some(&earlier.text_sha256) {
                 true => Ok(Some(Part::Whole)),
-                false if may_have_grown => self.content.extends(earlier, &self.open, &self.path),
+                false if may_have_grown => {
+                    extends(&self.kept.version, earlier, &self.open, &self.path)
+                }
                 false => Ok(None),
             }
         };
@@ -102,76 +114,54 @@ impl Found {
     }
 }
 
-/// The bytes of a file after unpacking.
-#[derive(Clone, PartialEq)]
-pub(super) struct Content {
-    pub(super) bytes: u64,
-    pub(super) sha256: String,
+/// The digest without a byte order mark, carriage returns, quotes and the end of the last line.
+fn text_digest(open: &Opener, path: &Path) -> io::Result<String> {
+    let mut input = unpack(open(path)?)?;
+    let mut hasher = Sha256::new();
+    let mut text = Vec::new();
+    input
+        .by_ref()
+        .take(BYTE_ORDER_MARK.len() as u64)
+        .read_to_end(&mut text)?;
+    if text == BYTE_ORDER_MARK {
+        text.clear();
+    }
+    loop {
+        let count = input.by_ref().take(PIECE_BYTES).read_to_end(&mut text)?;
+        text.retain(|byte| !b"\r\"".contains(byte));
+        // This may be the end of the last line.
+        let line_end = text.pop_if(|byte| *byte == b'\n');
+        hasher.update(&text);
+        if count == 0 {
+            return Ok(json::hex(&hasher.finalize()));
+        }
+        text.clear();
+        text.extend(line_end);
+    }
 }
 
-impl Content {
-    fn of(mut input: impl BufRead) -> io::Result<Content> {
-        let mut hasher = Sha256::new();
-        let mut bytes = 0;
-        while let piece @ [_, ..] = input.fill_buf()? {
-            let length = piece.len();
-            hasher.update(piece);
-            bytes += length as u64;
-            input.consume(length);
-        }
-        let sha256 = json::hex(&hasher.finalize());
-        Ok(Content { bytes, sha256 })
+/// Whether a file is an earlier one with more records: at its end, or below its first line if the newest come first.
+fn extends(
+    version: &Version,
+    earlier: &CountedFile,
+    open: &Opener,
+    path: &Path,
+) -> io::Result<Option<Part>> {
+    let Some(added @ 1..) = version.bytes.checked_sub(earlier.bytes) else {
+        return Ok(None);
+    };
+    if version_of(unpack(open(path)?)?.take(earlier.bytes))?.sha256 == earlier.sha256 {
+        return Ok(Some(Part::Start));
     }
-
-    /// The digest without a byte order mark, carriage returns, quotes and the end of the last line.
-    fn text_digest(open: &Opener, path: &Path) -> io::Result<String> {
-        let mut input = unpack(open(path)?)?;
-        let mut hasher = Sha256::new();
-        let mut text = Vec::new();
-        input
-            .by_ref()
-            .take(BYTE_ORDER_MARK.len() as u64)
-            .read_to_end(&mut text)?;
-        if text == BYTE_ORDER_MARK {
-            text.clear();
-        }
-        loop {
-            let count = input.by_ref().take(PIECE_BYTES).read_to_end(&mut text)?;
-            text.retain(|byte| !b"\r\"".contains(byte));
-            // This may be the end of the last line.
-            let line_end = text.pop_if(|byte| *byte == b'\n');
-            hasher.update(&text);
-            if count == 0 {
-                return Ok(json::hex(&hasher.finalize()));
-            }
-            text.clear();
-            text.extend(line_end);
-        }
-    }
-
-    /// Whether this is an earlier file with more records: at its end, or below its first line if the newest come first.
-    fn extends(
-        &self,
-        earlier: &CountedFile,
-        open: &Opener,
-        path: &Path,
-    ) -> io::Result<Option<Part>> {
-        let Some(added @ 1..) = self.bytes.checked_sub(earlier.bytes) else {
-            return Ok(None);
-        };
-        if Content::of(unpack(open(path)?)?.take(earlier.bytes))?.sha256 == earlier.sha256 {
-            return Ok(Some(Part::Start));
-        }
-        let mut input = unpack(open(path)?)?;
-        let mut header = Vec::new();
-        input
-            .by_ref()
-            .take(MAX_HEADER_BYTES)
-            .read_until(b'\n', &mut header)?;
-        io::copy(&mut input.by_ref().take(added), &mut io::sink())?;
-        let rest = Content::of(header.as_slice().chain(input))?;
-        Ok((rest.sha256 == earlier.sha256).then_some(Part::End))
-    }
+    let mut input = unpack(open(path)?)?;
+    let mut header = Vec::new();
+    input
+        .by_ref()
+        .take(MAX_HEADER_BYTES)
+        .read_until(b'\n', &mut header)?;
+    io::copy(&mut input.by_ref().take(added), &mut io::sink())?;
+    let rest = version_of(header.as_slice().chain(input))?;
+    Ok((rest.sha256 == earlier.sha256).then_some(Part::End))
 }
 
 /// A file that cannot be read counts as one with records, so that the run reports the problem.
@@ -196,7 +186,7 @@ pub(super) fn has_records(reading: &Reading, file: &Found, whose: Whose) -> bool
 }
 
 /// A pipe can be read only once, so each side keeps its own copy in memory.
-pub(super) fn keep_pipes(readings: [&mut Reading; 2]) -> Result<(), Failed> {
+pub(crate) fn keep_pipes(readings: [&mut Reading; 2]) -> Result<(), Failed> {
     let pipes = twice_with_files("an input", |side| {
         let pipes = readings[side].files().filter(|path| is_pipe(path));
         Ok::<_, Failed>(Vec::from_iter(pipes.cloned()))

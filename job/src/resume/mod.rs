@@ -1,28 +1,35 @@
-//! Lets a run continue from the [state](crate::state) of its job.
+//! Lets a run continue from the [state](crate::state) of its job, or a replay from the state before its run.
 //!
 //! A run locks the state, reads it, and [surveys](survey) its inputs. Each side does the last two steps for itself, and they must agree.
 
-mod content;
+mod circumstances;
+pub(crate) mod content;
 mod handlers;
 mod learn;
-mod survey;
+pub(crate) mod survey;
+mod versions;
 
-use crate::identity::entries::Entry;
-use crate::job::{Job, numbered, previous};
+pub(crate) use circumstances::own_name;
+
+use crate::identity::Known;
+use crate::identity::entries::Stored;
+use crate::identity::places::Locator;
+use crate::job::{Job, numbered};
 use crate::plan::{Delivery, Plan};
-use crate::read::digest::stamp;
-use crate::state::format::{self, Header, Setup};
-use crate::state::{self, Carried, DAMAGED, Places, refusal, replaced, still_changing, way_back};
-use pasc_console::draft::{Draft, create_folder_of};
+use crate::read::intake;
+use crate::state::commit::Commit;
+use crate::state::format::Header;
+use crate::state::history::copies::{Copies, Origin};
+use crate::state::history::{self, History, Run};
+use crate::state::saved::Saved;
+use crate::state::{self, Carried, DAMAGED, Places, still_changing};
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::say;
-use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::literal::literal;
 use pasc_vm::record::stream::Image;
 use pasc_vm::upgrade::Schema;
 use std::collections::BTreeMap;
-use std::fs::File;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::SystemTime;
 use survey::Survey;
 
@@ -30,8 +37,8 @@ use survey::Survey;
 #[derive(Default)]
 pub struct Start {
     pub(crate) image: Option<Image>,
-    /// Holds the lock of the state, if the run is to replace it.
-    pub(crate) draft: Option<Draft>,
+    /// Set if the run is to replace the state.
+    pub(crate) commit: Option<Commit>,
 }
 
 impl Start {
@@ -39,91 +46,222 @@ impl Start {
     pub fn schema(&self) -> Option<Schema> {
         Schema::from_bytes(&self.image.as_ref()?.tail.types)
     }
+
+    pub fn saves_state(&self) -> bool {
+        self.commit.is_some()
+    }
 }
 
 impl From<Option<Image>> for Start {
     fn from(image: Option<Image>) -> Start {
-        Start { image, draft: None }
+        Start {
+            image,
+            commit: None,
+        }
     }
 }
 
 /// Reads the state, and lets each plan continue from it.
 pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Result<Start, Failed> {
     let [commits, _] = twice_with_files("an argument", |side| {
+        handlers::protect_results(jobs[side], &plans[side])?;
         Ok::<_, Failed>((plans[side].delivery == Delivery::Commit, &places[side]))
     })?
     .map(|(commits, _)| commits);
-    let lock = || {
-        create_folder_of(&places[0].new)?;
-        Draft::create(places.each_ref().map(|places| &*places.new), true)
-    };
-    twice_with_files("an argument", |side| {
-        handlers::protect_results(jobs[side], &plans[side])
-    })?;
-    let mut draft = commits.then(lock).transpose()?;
-    let headers = twice_with_files(DAMAGED.0, |side| read_header(jobs[side], &places[side]))?;
-    let image = read_image(&places, &headers)?;
+    let mut commit = commits.then(|| Commit::lock(&places)).transpose()?;
+    let (histories, mut saved) = state::open(&places, commit.as_ref())?;
     content::keep_pipes(plans.each_mut().map(|plan| &mut plan.reading))?;
-    let surveys = survey(jobs, &places, plans, &headers)?;
+    let surveys = survey(jobs, plans, &histories, &mut saved)?;
     surveys[0].notes.iter().for_each(say);
     if !surveys[0].has_news {
-        draft = None;
+        commit = None;
     }
-    let mut parts = places.into_iter().zip(headers).zip(surveys);
+    let times = history::now(&histories)?;
+    let mut parts =
+        (histories.into_iter().zip(surveys)).zip(saved.headers.into_iter().zip(saved.entries));
     twice_with_files(DAMAGED.0, |side| {
-        let ((places, old), survey) = parts.next().ok_or(DAMAGED)?;
-        let plan = &mut plans[side];
-        let carried = carried(jobs[side], plan, places, old, &survey)?;
+        let ((mut history, survey), (old, entries)) = parts.next().ok_or(DAMAGED)?;
+        let (job, plan) = (jobs[side], &mut plans[side]);
+        let mut run = describe(job, plan, &survey, old.runs + 1, &mut history.copies)?;
+        run.time.clone_from(&times[side]);
+        let has_news = survey.has_news;
+        let name = history.places.old.display().to_string();
+        let mut carried = continue_from(plan, (name, old, entries), run, survey)?;
+        carried.history = Some(history);
         plan.reading
             .doubts
-            .extend(dropped_params(jobs[side], &carried));
-        continue_from(carried, survey, plan);
+            .extend(circumstances::dropped_params(job, &carried));
+        if !has_news {
+            rest(job, plan, &carried);
+        }
+        plan.state = Some(carried);
         Ok::<_, Failed>(())
     })?;
-    plans[0].state.iter().flat_map(changed_params).for_each(say);
-    Ok(Start { image, draft })
+    plans[0]
+        .state
+        .iter()
+        .flat_map(circumstances::changed_params)
+        .for_each(say);
+    Ok(Start {
+        image: saved.image,
+        commit,
+    })
 }
 
-fn continue_from(carried: Carried, survey: Survey, plan: &mut Plan) {
+/// Lets a plan repeat a run from the copies. `old` is the state before that run.
+///
+/// With `may_learn_more`, it learns records again from any copy, and not only from those that the run lists.
+pub(crate) fn replay(
+    plan: &mut Plan,
+    mut run: Run,
+    (old, mut entries): (Header, Stored),
+    copies: &Copies,
+    may_learn_more: bool,
+) -> Result<(), Failed> {
+    let reading = &mut plan.reading;
+    reading.locator = Locator::replaying(&run.layout);
+    reading.copies = Some(copies.opener());
+    for (source, input) in reading.sources.iter_mut().zip(&run.inputs) {
+        let files = input
+            .files
+            .iter()
+            .map(|file| (file.path().to_owned(), file.clone()));
+        source.kept = Arc::new(files.collect());
+    }
+    let further = may_learn_more.then_some(copies);
+    let survey = Survey::of_replay(plan, &run, (&old, &mut entries), further)?;
+    for (input, files) in run.inputs.iter_mut().zip(&survey.relearned) {
+        input.relearned.clone_from(files);
+    }
+    let name = format!("the state after run {}", old.runs);
+    plan.state = Some(continue_from(plan, (name, old, entries), run, survey)?);
+    Ok(())
+}
+
+/// Without anything new, only the doubts are left to report.
+fn rest(job: &Job, plan: &mut Plan, state: &Carried) {
+    if plan.delivery != Delivery::Commit {
+        return;
+    }
+    if let Some(doubt) = circumstances::outdated_results(job, state) {
+        plan.reading.doubts.insert(0, doubt);
+    }
+    plan.until = Some(0);
+    plan.delivery = Delivery::Print;
+    plan.results.clear();
+}
+
+/// Describes a new run for the history, and tells `copies` where its files are.
+fn describe(
+    job: &Job,
+    plan: &Plan,
+    survey: &Survey,
+    number: u64,
+    copies: &mut Copies,
+) -> Result<Run, Failed> {
+    let subject = &plan.subjects[0];
+    let mut run = Run::of(job, number);
+    run.program_sha256 = copies
+        .add(Origin::program(&subject.name, &subject.program)?)?
+        .sha256;
+    run.hash_key = (number == 1).then_some(subject.options.hash_key);
+    run.empty_files.clone_from(&survey.empty_files);
+    for (index, input) in run.inputs.iter_mut().enumerate() {
+        input.files.clone_from(&survey.kept[index]);
+        input.relearned.clone_from(&survey.relearned[index]);
+        let mut contents = BTreeMap::new();
+        for (path, file) in survey.files[index].iter().zip(&input.files) {
+            if plan.reading.sources[index].identity.is_forced(path) {
+                input
+                    .settings
+                    .push(format!("--count={}", file.path().display()));
+            }
+            if contents
+                .insert(file.path(), file)
+                .is_some_and(|other| other != file)
+            {
+                let name = file.path().display();
+                return Err(Failed::usage(format!(
+                    "two files would have the name {name} in the history; give the one outside the job's folder by its full path"
+                )));
+            }
+        }
+    }
+    for (source, path, sha256) in &survey.to_copy {
+        let open = plan.reading.opener(*source, Arc::new(intake::open));
+        copies.expect(sha256, Origin::input(path, open));
+    }
+    Ok(run)
+}
+
+/// `name` is that of the state `old`.
+fn continue_from(
+    plan: &mut Plan,
+    (name, old, entries): (String, Header, Stored),
+    mut run: Run,
+    survey: Survey,
+) -> Result<Carried, Failed> {
+    let subject = &plan.subjects[0];
+    run.params = circumstances::params(subject);
+    let mut table_variables = handlers::table_variables(&subject.program, &plan.reading)?;
+    if old.runs == 0 {
+        table_variables.clear();
+    } else {
+        plan.resumed_at = Some(old.time);
+    }
+    let next = Header {
+        setup: Some(circumstances::setup(&subject.program, &run)),
+        files: survey.counted,
+        runs: old.runs + 1,
+        params: run.params.clone(),
+        empty_files: run.empty_files.clone(),
+        ..Header::default()
+    };
     for (source, files) in plan.reading.sources.iter_mut().zip(survey.files) {
         source.files = files;
     }
     plan.reading.doubts.extend(survey.doubts);
-    plan.reading.known = Some(survey.known);
-    if !carried.places.starts_empty {
-        plan.resumed_at = Some(carried.old.time);
-    }
+    plan.reading.known = Some(Known {
+        files: survey.seen,
+        entries,
+        shapes: survey.shapes,
+    });
     for result in &mut plan.results {
-        let path = numbered(&result.path, carried.next.runs);
+        let path = numbered(&result.path, next.runs);
         if path != result.path {
-            result.successor = Some(numbered(&result.path, carried.next.runs + 1));
-            result.predecessor = Some(numbered(&result.path, carried.next.runs.saturating_sub(1)));
+            result.successor = Some(numbered(&result.path, next.runs + 1));
+            result.predecessor = Some(numbered(&result.path, old.runs));
             result.path = path;
         }
     }
-    if !survey.has_news && plan.delivery == Delivery::Commit {
-        // Only the doubts are left to report.
-        plan.until = Some(0);
-        plan.delivery = Delivery::Print;
-        plan.results.clear();
-    }
-    plan.state = Some(carried);
+    Ok(Carried {
+        name,
+        history: None,
+        old,
+        next,
+        run,
+        table_variables,
+    })
 }
 
-fn survey(
+/// Each side drops the entries that can no longer be compared, and adds those that it has learned again.
+pub(crate) fn survey(
     jobs: [&Job; 2],
-    places: &[Places; 2],
-    plans: &[Plan; 2],
-    headers: &[Header; 2],
+    plans: &mut [Plan; 2],
+    histories: &[History; 2],
+    saved: &mut Saved,
 ) -> Result<[Survey; 2], Failed> {
+    for (plan, history) in plans.iter_mut().zip(histories) {
+        plan.reading.copies = Some(history.copies.opener());
+    }
     let stamp = |path: &Path| -> Option<(u64, SystemTime)> {
         let found = path.metadata().ok().filter(|found| found.is_file())?;
         Some((found.len(), found.modified().ok()?))
     };
     let before = Vec::from_iter(plans[0].reading.files().map(|path| (path, stamp(path))));
     let surveys = twice_with_files("an input", |side| {
-        let entries = read_entries(&places[side], &headers[side])?;
-        Survey::of(jobs[side], &plans[side], &headers[side], entries)
+        let state = (&saved.headers[side], &mut saved.entries[side]);
+        Survey::of(jobs[side], &plans[side], state, &histories[side])
     });
     // The sides read one after the other, so they also differ if somebody is still writing.
     surveys.map_err(
@@ -132,178 +270,4 @@ fn survey(
             None => failed,
         },
     )
-}
-
-fn job_name(job: &Job) -> String {
-    let name = job.file.as_deref().and_then(Path::file_name);
-    name.unwrap_or_default().to_string_lossy().into_owned()
-}
-
-/// The header of the state, or an empty one if the user has asked for that.
-fn read_header(job: &Job, places: &Places) -> Result<Header, Failed> {
-    let path = &places.old;
-    let refused = |problem: &str| Err(Failed::file(path.display(), problem));
-    let exists = |path: &Path| match path.symlink_metadata() {
-        Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(false),
-        found => found
-            .map(|_| true)
-            .map_err(|error| Failed::read(path.display(), &error)),
-    };
-    match (exists(path)?, exists(&previous(path))?) {
-        (true, _) if places.starts_empty => {
-            return refused(
-                "the state exists, so leave out `--new-state`; to start again, move it and its `.previous` away first",
-            );
-        }
-        (true, _) => {}
-        (false, true) => {
-            return refused(&format!(
-                "the state is missing, but the one before it is there\n   = {}",
-                way_back(path)
-            ));
-        }
-        (false, false) if places.starts_empty => return Ok(Header::default()),
-        (false, false) => {
-            return refused(
-                "there is no such state; if this is the job's first run, add `--new-state`",
-            );
-        }
-    }
-    let read = || format::read_header(&mut File::open(path)?);
-    let header = read().map_err(|flaw| refusal(path, flaw))?;
-    if header.job != job_name(job) {
-        return refused(&format!(
-            "this is the state of the job file {0}; give this job a `state` of its own, or if it is the same job, name its file {0} again",
-            header.job
-        ));
-    }
-    Ok(header)
-}
-
-fn read_entries(places: &Places, header: &Header) -> Result<Vec<Entry>, Failed> {
-    let (path, mut entries) = (&places.old, Vec::new());
-    if places.starts_empty {
-        return Ok(entries);
-    }
-    let count = header.setup.as_ref().map_or(0, |it| it.entries.0);
-    let reserved = entries.try_reserve_exact(count as usize);
-    reserved.map_err(|error| Failed::read(path.display(), &error.into()))?;
-    let mut read = || {
-        let mut file = File::open(path)?;
-        format::read_header(&mut file)?;
-        format::read_entries(&mut file, header, |piece| entries.extend_from_slice(piece))
-    };
-    // The file has just passed its checksums.
-    read().map_err(|_| replaced(path))?;
-    Ok(entries)
-}
-
-fn read_image(places: &[Places; 2], headers: &[Header; 2]) -> Result<Option<Image>, Failed> {
-    if places[0].starts_empty {
-        return Ok(None);
-    }
-    pasc_traces::inputs::note(&places[0].old);
-    let (header, image) = state::read(&places[0].old)?;
-    if header != headers[1] || image.tail.checksum != headers[0].checksum {
-        return Err(replaced(&places[0].old));
-    }
-    Ok(Some(image))
-}
-
-fn carried(
-    job: &Job,
-    plan: &Plan,
-    places: Places,
-    old: Header,
-    survey: &Survey,
-) -> Result<Carried, Failed> {
-    let subject = &plan.subjects[0];
-    let mut params = BTreeMap::new();
-    for param in &subject.program.params {
-        let given = subject
-            .options
-            .params
-            .iter()
-            .rfind(|(name, _)| *name == param.name);
-        if let Some(value) = given.map(|(_, value)| value).or(param.default.as_ref()) {
-            params.insert(
-                param.name.clone(),
-                literal(&subject.program.types, param.ty, value),
-            );
-        }
-    }
-    let program = &subject.program;
-    let setup = Setup {
-        program: match &*program.debug.source_text {
-            "" => program.identity(),
-            source => stamp(source.as_bytes()),
-        },
-        passed_params: job
-            .passed_params
-            .iter()
-            .map(|it| own_name(it).to_owned())
-            .collect(),
-        ..Setup::default()
-    };
-    let mut table_variables = handlers::table_variables(program, &plan.reading)?;
-    table_variables.retain(|_| !places.starts_empty);
-    Ok(Carried {
-        table_variables,
-        next: Header {
-            setup: Some(setup),
-            files: survey.counted.clone(),
-            job: job_name(job),
-            runs: old.runs + 1,
-            params,
-            empty_files: survey.empty_files.clone(),
-            later_files: Vec::new(),
-            ..old.clone()
-        },
-        places,
-        old,
-        expected: survey.expected.clone(),
-    })
-}
-
-/// The name of a parameter without the address of its process.
-fn own_name(given: &str) -> &str {
-    given.rsplit('/').next().unwrap_or(given)
-}
-
-/// Format 1 does not say which parameters were on the command line, so any of them may have been.
-fn dropped_params(job: &Job, state: &Carried) -> Vec<Doubt> {
-    let given = &job.args.recorded.program.param;
-    let is_dropped = |(name, old): &(&String, &String)| {
-        let setup = state.old.setup.as_ref();
-        setup.is_none_or(|it| it.passed_params.contains(name))
-            && given.iter().all(|(other, _)| own_name(other) != *name)
-            && state.next.params.get(*name).is_some_and(|new| new != *old)
-    };
-    let doubt = |(name, old): (&String, &String)| {
-        let old = pasc_traces::brief(old);
-        let text = format!(
-            "the parameter `{name}` was {old} in the last run, but this run does not set it; give it again with `--param`, or put it under `[param]` in the job file"
-        );
-        Doubt::new(Cause::DroppedParameter, text)
-    };
-    state
-        .old
-        .params
-        .iter()
-        .filter(is_dropped)
-        .map(doubt)
-        .collect()
-}
-
-fn changed_params(state: &Carried) -> Vec<String> {
-    let mut notes = Vec::new();
-    for (name, new) in &state.next.params {
-        if let Some(old) = state.old.params.get(name).filter(|old| *old != new) {
-            let [old, new] = [old, new].map(|value| pasc_traces::brief(value));
-            notes.push(format!(
-                "note: the parameter `{name}` is now {new}; in the last run, it was {old}"
-            ));
-        }
-    }
-    notes
 }

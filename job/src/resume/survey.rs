@@ -2,125 +2,238 @@
 //! feed's ledger.
 
 use super::content::{Found, has_records};
-use super::learn::Memory;
+use super::learn::recall;
+use super::versions::{Comparison, Counted};
 use crate::doubts::some_of;
-use crate::identity::Known;
-use crate::identity::entries::{Entries, Entry};
-use crate::identity::places::{PIPE, place_of};
+use crate::identity::Seen;
+use crate::identity::entries::Stored;
+use crate::identity::places::PIPE;
+use crate::identity::shapes::Shapes;
+use crate::identity::versions::KeptFile;
 use crate::job::{Input, Job};
-use crate::options::files::Overlap;
 use crate::plan::Plan;
 use crate::state::format::{CountedFile, Header};
-use foldhash::HashMap;
-use pasc_console::exit::{Code, Failed};
+use crate::state::history::copies::Copies;
+use crate::state::history::{History, Missing, Run};
+use pasc_console::exit::Failed;
 use pasc_console::report::count;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::shown;
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 #[derive(Default, PartialEq)]
-pub(super) struct Survey {
+pub(crate) struct Survey {
     /// The files to read, for each input.
     pub(super) files: Vec<Vec<PathBuf>>,
-    /// The same files as the state is to remember them, but without their records. An input that repeats has none.
-    pub(super) expected: Vec<Vec<CountedFile>>,
-    /// The files of the state, with what has been learned about them.
-    pub(super) counted: Vec<CountedFile>,
-    pub(super) known: Known,
+    /// The same files as the history is to list them, and those from which records were learned again.
+    pub(super) kept: Vec<Vec<KeptFile>>,
+    pub(super) relearned: Vec<Vec<KeptFile>>,
+    /// Each of those that is not a copy yet: its input, its path and its SHA-256.
+    pub(super) to_copy: Vec<(usize, PathBuf, String)>,
+    /// The files of the state, with what has been learned about them, for the header and for the ledger.
+    pub(crate) counted: Vec<CountedFile>,
+    pub(super) seen: Vec<Seen>,
+    pub(super) shapes: Shapes,
+    pub(crate) changed: Vec<Changed>,
     pub(super) doubts: Vec<Doubt>,
     pub(super) notes: Vec<String>,
     pub(super) has_news: bool,
     pub(super) empty_files: Vec<(String, SystemTime)>,
 }
 
-/// What a survey works with.
-struct Surveyor<'a> {
-    plan: &'a Plan,
-    header: &'a Header,
-    /// The indices of the counted files, by their SHA-256 and by their place.
-    by_digest: BTreeMap<String, Vec<usize>>,
-    by_place: BTreeMap<PathBuf, Vec<usize>>,
-    survey: Survey,
+/// A file that no longer has the records that it had under its name.
+#[derive(PartialEq)]
+pub(crate) struct Changed {
+    pub(crate) source: usize,
+    pub(crate) path: PathBuf,
+    pub(crate) kept: KeptFile,
+    /// The indices of its versions among the counted files.
+    pub(crate) versions: Vec<usize>,
 }
 
 impl Survey {
     pub(super) fn of(
         job: &Job,
         plan: &Plan,
-        header: &Header,
-        entries: Vec<Entry>,
+        (header, entries): (&Header, &mut Stored),
+        history: &History,
     ) -> Result<Survey, Failed> {
         let found = Found::all(&plan.reading)?;
-        let mut memory = Memory::new(plan, header, entries);
-        memory.learn(&found)?;
-        let mut surveyor = Surveyor::new(plan, header, memory.into_survey());
+        let mut survey = recall(plan, (header, entries), &found, Some(&history.copies))?;
+        let (counted, seen) = (
+            std::mem::take(&mut survey.counted),
+            std::mem::take(&mut survey.seen),
+        );
+        let known = Counted::new(plan, (&counted, &seen), entries, &history.copies);
         let (mut skipped, mut quiet) = (Vec::new(), Vec::new());
         for (index, input) in job.inputs.iter().enumerate() {
-            let (mut files, mut expected, mut news) = (Vec::new(), Vec::new(), BTreeSet::new());
+            let mut read = Vec::new();
+            let mut news = BTreeSet::new();
             let mut listed = BTreeSet::new();
             for file in found.iter().filter(|file| file.source == index) {
-                if !listed.insert((&file.place, &file.content.sha256)) || surveyor.is_known(file)? {
+                if input.history.repeats {
+                    read.push(file);
+                } else if !listed.insert((&file.place, file.sha256()))
+                    || survey.is_known(file, &known)?
+                {
                     skipped.push(shown(&file.path, "stdin"));
-                    continue;
+                } else {
+                    news.extend(survey.is_news(file, plan, header)?.then_some(&*file.path));
+                    read.push(file);
                 }
-                news.extend(surveyor.is_news(file)?.then_some(&*file.path));
-                files.push(file.path.clone());
-                expected.push(file.counted(header.runs + 1));
             }
-            if input.history.repeats {
-                files.clone_from(&input.files);
-            } else {
+            if !input.history.repeats {
                 quiet.extend(quiet_patterns(input, &news));
             }
-            surveyor.survey.has_news |= !news.is_empty();
-            surveyor.survey.files.push(files);
-            surveyor.survey.expected.push(expected);
+            survey.has_news |= !news.is_empty();
+            survey
+                .files
+                .push(read.iter().map(|file| file.path.clone()).collect());
+            survey
+                .kept
+                .push(read.iter().map(|file| file.kept.clone()).collect());
+            read.iter().for_each(|file| survey.note_read(file));
         }
-        let mut survey = surveyor.survey;
-        survey.look_for(&header.later_files, &plan.reading.folder);
-        // After going back, the results are still those of the run that was taken back.
-        survey.has_news |= !header.later_files.is_empty();
-        if let Some(names) = some_of(&skipped) {
+        (survey.counted, survey.seen) = (counted, seen);
+        survey.look_for_missing(job, plan, header, history);
+        survey.report(&skipped, quiet);
+        Ok(survey)
+    }
+
+    /// A replay reads exactly the files of its run.
+    pub(super) fn of_replay(
+        plan: &Plan,
+        run: &Run,
+        state: (&Header, &mut Stored),
+        copies: Option<&Copies>,
+    ) -> Result<Survey, Failed> {
+        let mut found = Vec::new();
+        for (index, input) in run.inputs.iter().enumerate() {
+            found.extend(
+                input
+                    .relearned
+                    .iter()
+                    .map(|file| Found::of_copy(&plan.reading, index, file)),
+            );
+        }
+        let mut survey = recall(plan, state, &found, copies)?;
+        survey.files = plan
+            .reading
+            .sources
+            .iter()
+            .map(|source| source.files.clone())
+            .collect();
+        Ok(survey)
+    }
+
+    pub(super) fn note_read(&mut self, file: &Found) {
+        if !file.is_copy {
+            self.to_copy
+                .push((file.source, file.path.clone(), file.sha256().clone()));
+        }
+    }
+
+    /// Whether a file certainly has no new record.
+    fn is_known(&mut self, file: &Found, known: &Counted) -> Result<bool, Failed> {
+        match known.compare(file)? {
+            Comparison::Known => Ok(true),
+            Comparison::New => Ok(false),
+            Comparison::Changed(versions, doubt) => {
+                self.doubts.push(doubt);
+                self.changed.push(Changed {
+                    source: file.source,
+                    path: file.path.clone(),
+                    kept: file.kept.clone(),
+                    versions,
+                });
+                Ok(false)
+            }
+        }
+    }
+
+    fn is_news(&mut self, file: &Found, plan: &Plan, header: &Header) -> Result<bool, Failed> {
+        if file.kept.file == PIPE || has_records(&plan.reading, file, plan.subjects[0].whose()) {
+            return Ok(true);
+        }
+        // Only the time at which it was written tells one quiet day from the next.
+        let written = file.path.metadata().and_then(|found| found.modified());
+        let empty = (
+            file.kept.file.clone(),
+            written.map_err(|error| file.unreadable(&error))?,
+        );
+        let is_news = !header.empty_files.contains(&empty);
+        self.empty_files.push(empty);
+        Ok(is_news)
+    }
+
+    /// Each file of a run that was taken back must come again: with its content, or corrected under a name that is its own.
+    fn look_for_missing(&mut self, job: &Job, plan: &Plan, header: &Header, history: &History) {
+        let undone = history
+            .last
+            .as_ref()
+            .and_then(|entry| entry.missing.as_ref());
+        let earlier = header.later_files.iter().map(|file| Missing {
+            run: file.run,
+            file: file.file.clone(),
+            sha256: file.sha256.clone(),
+            needs_content: false,
+        });
+        let missing = Vec::from_iter(earlier.chain(undone.into_iter().flatten().cloned()));
+        // The results are still those of the run that was taken back.
+        self.has_news |= undone.is_some() || !missing.is_empty();
+        if missing.is_empty() {
+            return;
+        }
+        let locator = &plan.reading.locator;
+        let (mut digests, mut places) = (BTreeSet::new(), BTreeSet::new());
+        for (input, files) in job.inputs.iter().zip(&self.kept) {
+            digests.extend(files.iter().map(|file| &file.version.sha256));
+            if !input.history.reuses_name {
+                places.extend(files.iter().filter_map(|file| locator.place(&file.file)));
+            }
+        }
+        for file in missing {
+            let is_corrected = !file.needs_content
+                && locator
+                    .place(&file.file)
+                    .is_some_and(|it| places.contains(&it));
+            if digests.contains(&file.sha256) || is_corrected {
+                continue;
+            }
+            let (run, name) = (file.run, shown(Path::new(&file.file), "stdin"));
+            let mut text = format!(
+                "run {run} was taken back, but its file {name} is missing, or has other content; put it back, unless its records must no longer count"
+            );
+            if history.copies.has(&file.sha256) {
+                let show = history
+                    .places
+                    .history_command(&format!("show {run} --to FOLDER"));
+                text += &format!("\n   = {show} writes a copy of it");
+            }
+            self.doubts.push(Doubt::new(Cause::MissingFile, text));
+        }
+    }
+
+    fn report(&mut self, skipped: &[String], quiet: Vec<(&Input, String)>) {
+        if let Some(names) = some_of(skipped) {
             let files = count(skipped.len(), "file");
-            let note = format!("note: skipped {files} that the state has already: {names}");
-            survey.notes.push(note);
+            self.notes.push(format!(
+                "note: skipped {files} that the state has already: {names}"
+            ));
         }
         for (input, text) in quiet {
             if input.history.required {
                 let text = format!("{text}; check that its export has arrived");
-                survey.doubts.push(Doubt::new(Cause::QuietInput, text));
+                self.doubts.push(Doubt::new(Cause::QuietInput, text));
             } else {
-                survey.notes.push(format!("note: {text}"));
+                self.notes.push(format!("note: {text}"));
             }
         }
-        if !survey.has_news {
+        if !self.has_news {
             let text = "there is nothing new to count, so no file is written; check that the latest export has arrived";
-            survey.doubts.push(Doubt::new(Cause::NothingNew, text));
-        }
-        Ok(survey)
-    }
-
-    /// Each file of a run that was taken back must come again, under its name or with its content.
-    fn look_for(&mut self, later_files: &[CountedFile], folder: &Path) {
-        let new = || {
-            self.expected
-                .iter()
-                .flatten()
-                .filter(|_| !later_files.is_empty())
-        };
-        let digests = BTreeSet::from_iter(new().map(|it| &it.sha256));
-        let places = BTreeSet::from_iter(new().map(|it| place_of(folder, &it.file)));
-        for file in later_files {
-            if !digests.contains(&file.sha256) && !places.contains(&place_of(folder, &file.file)) {
-                let text = format!(
-                    "run {} was taken back, but its file {} is missing; put it back, unless its records must no longer count",
-                    file.run,
-                    shown(Path::new(&file.file), "stdin")
-                );
-                self.doubts.push(Doubt::new(Cause::MissingFile, text));
-            }
+            self.doubts.push(Doubt::new(Cause::NothingNew, text));
         }
     }
 }
@@ -145,120 +258,4 @@ fn quiet_patterns<'i>(input: &'i Input, news: &BTreeSet<&Path>) -> Vec<(&'i Inpu
         }
     }
     quiet
-}
-
-impl<'a> Surveyor<'a> {
-    fn new(plan: &'a Plan, header: &'a Header, survey: Survey) -> Surveyor<'a> {
-        let (mut by_digest, mut by_place) =
-            (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
-        for (index, (file, seen)) in survey.counted.iter().zip(&survey.known.files).enumerate() {
-            by_digest
-                .entry(file.sha256.clone())
-                .or_default()
-                .push(index);
-            if let Some(place) = &seen.place {
-                by_place.entry(place.clone()).or_default().push(index);
-            }
-        }
-        Surveyor {
-            plan,
-            header,
-            by_digest,
-            by_place,
-            survey,
-        }
-    }
-
-    /// Whether a file certainly has no new record.
-    fn is_known(&mut self, file: &Found) -> Result<bool, Failed> {
-        let identity = &self.plan.reading.sources[file.source].identity;
-        let folder = |place: &Option<PathBuf>| Some(place.as_ref()?.parent()?.to_owned());
-        let mut equal = self
-            .by_digest
-            .get(&file.content.sha256)
-            .into_iter()
-            .flatten();
-        let is_same = |index: &usize| {
-            let seen = &self.survey.known.files[*index];
-            file.place.is_some() && seen.place == file.place
-                || identity.overlap == Some(Overlap::Skip)
-                    && !identity.is_forced(&file.path)
-                    && seen.learned.input == identity.input
-                    && folder(&seen.place) == folder(&file.place)
-        };
-        if equal.any(is_same) {
-            return Ok(true);
-        }
-        if identity.reuses_name || identity.is_forced(&file.path) {
-            return Ok(false);
-        }
-        let versions = file.place.as_ref().and_then(|it| self.by_place.get(it));
-        let is_own = |index: &usize| {
-            let learned = self.survey.counted[*index].learned.as_ref();
-            learned.is_none_or(|it| it.input == identity.input)
-        };
-        let versions = Vec::from_iter(versions.into_iter().flatten().copied().filter(is_own));
-        self.compare_versions(file, &versions)
-    }
-
-    /// A file with a known name must still have the records that it has brought. Returns whether it has no others.
-    fn compare_versions(&mut self, file: &Found, versions: &[usize]) -> Result<bool, Failed> {
-        let Some(last) = versions.last().map(|index| &self.survey.counted[*index]) else {
-            return Ok(false);
-        };
-        let (name, run) = (shown(&file.path, "stdin"), last.run);
-        let text = format!(
-            "{name} has changed since run {run} counted it\n   \
-             = if it corrects that file, first go back to a state from before run {run}\n   \
-             = if each export has this name, set `reuses-name = true` for its input; for a table that every run reads, set `repeats = true`"
-        );
-        // Without its earlier records, there is no safe way to go on.
-        let learned = last
-            .learned
-            .as_ref()
-            .ok_or_else(|| Failed::new(Code::Found, text.clone()))?;
-        let reading = &self.plan.reading;
-        let (digests, _) = reading.digests(file.source, &file.path, &self.plan.processes())?;
-        let mut copies = HashMap::<_, u64>::default();
-        digests
-            .iter()
-            .for_each(|it| *copies.entry(*it).or_default() += 1);
-        let entries = Entries::new(self.survey.known.entries.clone());
-        let mut kept = 0;
-        for (digest, count) in copies {
-            let own = entries.with_id(digest).filter(|(other, at)| {
-                *other == digest && versions.binary_search(&(at.file as usize)).is_ok()
-            });
-            kept += count.min(own.count() as u64);
-        }
-        let brought = versions
-            .iter()
-            .map(|it| self.survey.known.files[*it].learned.entries);
-        if kept < brought.sum() {
-            self.survey
-                .doubts
-                .push(Doubt::new(Cause::ChangedFile, text));
-            return Ok(false);
-        }
-        let sum = digests
-            .iter()
-            .fold(0_u64, |sum, it| sum.wrapping_add(it.start()));
-        Ok((digests.len() as u64, sum) == (learned.rows, learned.sum))
-    }
-
-    fn is_news(&mut self, file: &Found) -> Result<bool, Failed> {
-        let whose = self.plan.subjects[0].whose();
-        if file.name == PIPE || has_records(&self.plan.reading, file, whose) {
-            return Ok(true);
-        }
-        // Only the time at which it was written tells one quiet day from the next.
-        let written = file.path.metadata().and_then(|found| found.modified());
-        let empty = (
-            file.name.clone(),
-            written.map_err(|error| file.unreadable(&error))?,
-        );
-        let is_news = !self.header.empty_files.contains(&empty);
-        self.survey.empty_files.push(empty);
-        Ok(is_news)
-    }
 }

@@ -8,14 +8,15 @@
 //! | … | the [`Header`], as JSON |
 //! | 4 | CRC-32 over all bytes before |
 //! | 20 each | the [entries](crate::identity::entries) of the records that have counted, sorted; format 1 has none |
-//! | … | the machine's [snapshot](pasc_vm::record::stream), which has the timers, its own types and its own checksums |
+//! | … | the machine's [snapshot](pasc_vm::record::stream), which has the timers, its own types and its own checksums; a state before run 1 has none |
 //!
 //! Integers are little-endian. Later formats keep the first five rows, so that damage is never taken for a newer format.
 
 use crate::identity::Learned;
-use crate::identity::entries::{ENTRY_BYTES, Entries, Entry};
+use crate::identity::entries::{ENTRY_BYTES, Entry, Stored};
 use crate::identity::shapes::Shapes;
-use pasc_vm::record::stream::{self, Head, Image, Tail};
+use crate::identity::versions::{Rows, Version};
+use pasc_vm::record::stream::{self, Image};
 use pasc_vm::recovery::RecoveryError;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -25,7 +26,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 const MAGIC: [u8; 4] = *b"PSCJ";
-const FORMAT: u32 = 2;
+const FORMAT: u32 = 3;
 const PIECE_ENTRIES: usize = 1 << 14;
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -42,15 +43,26 @@ pub struct Header {
     pub files: Vec<CountedFile>,
     /// The inputs of the last run that had no records, each with the time at which it was written.
     pub(crate) empty_files: Vec<(String, SystemTime)>,
-    /// In a `.previous`: the files that the run after it has counted.
+    /// In a `.previous` of 0.1.4: the files that the run after it has counted.
     pub(crate) later_files: Vec<CountedFile>,
     /// These three are also in the snapshot, and tie it to its header.
     pub(crate) last_input: u64,
     pub(crate) outputs: u64,
     pub(crate) checksum: u32,
-    /// `None` in format 1.
+    /// `None` if the last run wrote format 1.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) setup: Option<Setup>,
+    /// `None` before format 3.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) history: Option<Link>,
+}
+
+/// The entry of the job's history that has led to a state.
+#[derive(Clone, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Link {
+    pub(crate) entry: u64,
+    pub(crate) sha256: String,
 }
 
 /// The circumstances of the last run, and the records up to it.
@@ -64,12 +76,21 @@ pub(crate) struct Setup {
     pub(crate) shapes: Shapes,
     /// The number of entries, and their CRC-32.
     pub(crate) entries: (u64, u32),
+    /// The identity of the built program, and the SHA-256 of its copy in the history. Format 2 has neither.
+    #[serde(default)]
+    pub(crate) built: Option<(u64, String)>,
+    /// The SHA-256 of each file of each repeated table.
+    #[serde(default)]
+    pub(crate) tables: BTreeMap<String, Vec<String>>,
 }
 
 impl Header {
-    /// A `.previous` keeps the format that it had, so that its version of pasc can go back to it.
     pub fn format(&self) -> u32 {
-        if self.setup.is_some() { FORMAT } else { 1 }
+        match (&self.history, &self.setup) {
+            (Some(_), _) => FORMAT,
+            (None, Some(_)) => 2,
+            (None, None) => 1,
+        }
     }
 }
 
@@ -89,6 +110,44 @@ pub struct CountedFile {
     /// `None` if the state has no entries for its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) learned: Option<Learned>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) rows: Option<Rows>,
+    /// Set if a recount has replaced this version, so that its records are only known.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub replaced: Option<Replaced>,
+}
+
+#[derive(Clone, Copy, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Replaced {
+    InPlace,
+    /// The correction came from another file, so this version may still be there.
+    FromElsewhere,
+}
+
+impl CountedFile {
+    /// Without its records.
+    pub(crate) fn new(file: &str, run: u64, version: &Version) -> CountedFile {
+        CountedFile {
+            file: file.to_owned(),
+            run,
+            records: 0,
+            bytes: version.bytes,
+            sha256: version.sha256.clone(),
+            text_sha256: String::new(),
+            learned: None,
+            rows: version.rows.clone(),
+            replaced: None,
+        }
+    }
+
+    pub(crate) fn version(&self) -> Version {
+        Version {
+            sha256: self.sha256.clone(),
+            bytes: self.bytes,
+            rows: self.rows.clone(),
+        }
+    }
 }
 
 /// Why a file cannot be used as a state.
@@ -116,10 +175,10 @@ pub fn is_state(path: &Path) -> bool {
     path.is_file() && read_magic().is_ok() && magic == MAGIC
 }
 
-pub(crate) fn write_header(out: &mut dyn Write, header: &Header) -> io::Result<()> {
+fn write_header(out: &mut dyn Write, header: &Header) -> io::Result<()> {
     let json = serde_json::to_vec(header)?;
     let length = (json.len() as u64).to_le_bytes();
-    let mut bytes = [&MAGIC[..], &header.format().to_le_bytes(), &length, &json].concat();
+    let mut bytes = [&MAGIC[..], &FORMAT.to_le_bytes(), &length, &json].concat();
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
     out.write_all(&bytes)
 }
@@ -127,16 +186,19 @@ pub(crate) fn write_header(out: &mut dyn Write, header: &Header) -> io::Result<(
 pub(crate) fn write(
     out: &mut dyn Write,
     header: &Header,
-    entries: &Entries,
-    (head, words, tail): (Head, &[u64], Tail),
+    entries: &Stored,
+    image: Option<&Image>,
 ) -> io::Result<()> {
     write_header(out, header)?;
     let mut buffered = io::BufWriter::with_capacity(PIECE_ENTRIES * ENTRY_BYTES, &mut *out);
     entries.each_sorted(|piece| buffered.write_all(piece.as_flattened()))?;
     buffered.into_inner()?;
-    let mut writer = stream::Writer::new(out, head);
-    writer.write(words)?;
-    writer.finish(&tail).map(drop)
+    let Some(image) = image else {
+        return Ok(());
+    };
+    let mut writer = stream::Writer::new(out, image.head);
+    writer.write(&image.words)?;
+    writer.finish(&image.tail).map(drop)
 }
 
 /// Leaves the input at the start of the entries.
@@ -196,22 +258,30 @@ pub(crate) fn read_entries(
         .ok_or(Flaw::Damaged)
 }
 
-/// Checks the entries that follow a header, and reads the snapshot.
-pub(crate) fn read_image(input: &mut dyn Read, header: &Header) -> Result<Image, Flaw> {
-    read_entries(input, header, |_| ())?;
-    let image = Image::read(input)?;
-    if image.tail.checksum != header.checksum {
-        return Err(Flaw::Damaged);
-    }
-    Ok(image)
+/// Reads the snapshot that follows the entries.
+pub(crate) fn read_image(input: &mut dyn Read, header: &Header) -> Result<Option<Image>, Flaw> {
+    let image = (header.runs > 0).then(|| Image::read(input)).transpose()?;
+    let checksum = image.as_ref().map(|image| image.tail.checksum);
+    check_end(input, header, checksum).map(|()| image)
 }
 
-/// Reads a whole file without keeping its snapshot.
+/// The same without keeping it.
+pub(crate) fn verify_image(input: &mut dyn Read, header: &Header) -> Result<(), Flaw> {
+    let mut read = || stream::Reader::new(input)?.finish();
+    let tail = (header.runs > 0).then(&mut read).transpose()?;
+    check_end(input, header, tail.map(|tail| tail.checksum))
+}
+
+fn check_end(input: &mut dyn Read, header: &Header, checksum: Option<u32>) -> Result<(), Flaw> {
+    if checksum.is_some_and(|it| it != header.checksum) || input.read(&mut [0])? > 0 {
+        return Err(Flaw::Damaged);
+    }
+    Ok(())
+}
+
+/// Reads a whole file, and keeps only its header.
 pub(crate) fn verify(input: &mut dyn Read) -> Result<Header, Flaw> {
     let header = read_header(input)?;
     read_entries(input, &header, |_| ())?;
-    if stream::Reader::new(input)?.finish()?.checksum != header.checksum {
-        return Err(Flaw::Damaged);
-    }
-    Ok(header)
+    verify_image(input, &header).map(|()| header)
 }

@@ -80,7 +80,7 @@ impl World<'_> {
             match side.schedule.plan.delivery {
                 // A test goes on, so that it can save the error as expected.
                 Delivery::Withhold => Ok(side.tally.add(doubt.cause)),
-                Delivery::Commit | Delivery::Print => side.judge(&doubt),
+                Delivery::Commit | Delivery::Print | Delivery::Keep => side.judge(&doubt),
             }
         })?;
         let is_allowed = self.schedule().plan.policy.allows(&doubt);

@@ -8,6 +8,7 @@
 //! | text leaves | both sides have printed the same bytes |
 //! | a result replaces its file | the first side's bytes, read back from the file, have the second side's checksum |
 //! | the state replaces its file | the same, with the second side's header and the checksum of the state's second copy |
+//! | a copy or an entry joins the history | the same, with the second side's digest or text |
 //! | the run ends well | both sides have reached the end, and the machine code is unchanged |
 //!
 //! In `plain` mode there is only one side. With `--two-cores`, the second side takes its steps on the core of lane B. So whatever makes or
@@ -15,6 +16,7 @@
 
 mod losses;
 mod prompt;
+mod repeat;
 mod report;
 mod results;
 mod saving;
@@ -25,7 +27,8 @@ mod tables;
 mod watcher;
 
 pub use losses::{check_invariant, invariants};
-pub use report::confirm_success;
+pub(crate) use repeat::{Outcome, repeat};
+pub use report::{confirm_success, note_success};
 pub use start::{run, start_machines};
 pub use watcher::{Rejection, Role, Watcher};
 
@@ -34,6 +37,7 @@ use crate::machine::{Process, ended};
 use crate::plan::Delivery;
 use crate::read::Parser;
 use crate::schedule::Action;
+use crate::state::commit::Commit;
 use crate::{code_check, limits};
 use pasc_console::draft::Draft;
 use pasc_console::exit::{Code, Failed};
@@ -60,9 +64,8 @@ pub struct World<'a> {
     out: prompt::Shared,
     /// One for each result.
     drafts: Vec<Option<Draft>>,
-    state_draft: Option<Draft>,
-    /// The copy of the old state.
-    previous_draft: Option<Draft>,
+    /// Set if the run replaces the state of its job.
+    commit: Option<Commit>,
     role: Role,
     /// Whether the watcher needs no further input.
     is_answered: bool,
@@ -341,6 +344,13 @@ impl<'a> World<'a> {
     #[inline]
     fn pass_on(&mut self) -> Result<(), Failed> {
         if !self.has_printed && !self.sides[0].stdout.printed.is_empty() {
+            if self
+                .sides
+                .iter()
+                .all(|side| side.schedule.plan.delivery == Delivery::Keep)
+            {
+                return Ok(());
+            }
             self.begin_printing();
         }
         let out = &self.out;

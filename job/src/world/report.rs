@@ -19,6 +19,11 @@ const SLOW_FLUSH: Duration = Duration::from_millis(10);
 /// Whether the last run has reached its end. This reaches the exit on another path than the exit code does.
 static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
 
+/// For a command that has reached its end without a run.
+pub fn note_success() {
+    HAS_SUCCEEDED.store(true, Ordering::SeqCst);
+}
+
 /// Keeps a flipped bit from ending the command early with exit code 0.
 pub fn confirm_success(ended: Result<Code, Failed>) -> Result<Code, Failed> {
     match ended {
@@ -143,7 +148,7 @@ impl<'a> World<'a> {
         self.flush()
     }
 
-    fn show_notes(&self, code: Code) {
+    pub(super) fn show_notes(&self, code: Code) {
         let side = &self.sides[0];
         let schedule = &side.schedule;
         let mut notes = schedule.feed.remarks().lines;

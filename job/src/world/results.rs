@@ -30,7 +30,7 @@ pub(super) fn drafts(plans: &[Plan; 2]) -> Result<Vec<Option<Draft>>, Failed> {
         let paths = plans.each_ref().map(|plan| &*plan.results[index].path);
         let create = || {
             let result = &plans[0].results[index];
-            result.protect(&plans[0])?;
+            result.protect(plans[0].replaces)?;
             create_folder_of(&result.path)?;
             let mut draft = Draft::create(paths, false)?;
             draft.model = result.predecessor.clone();
@@ -53,7 +53,7 @@ impl World<'_> {
     }
 
     /// Turns what the sides have printed for a result into the bytes of its file.
-    fn pack(&mut self, index: usize, is_last: bool) -> Result<(), Failed> {
+    pub(super) fn pack(&mut self, index: usize, is_last: bool) -> Result<(), Failed> {
         agreed(&mut self.sides, "a result", |side| {
             let result = &mut side.results[index];
             let packed = result.packer.pack(&mut result.printed, is_last);
@@ -92,7 +92,7 @@ impl World<'_> {
             ))
         })?;
         match delivery {
-            (Delivery::Withhold, _) | (_, false) => Ok(()),
+            (Delivery::Withhold | Delivery::Keep, _) | (_, false) => Ok(()),
             (Delivery::Print, _) => self.print_results(),
             (Delivery::Commit, _) => self.commit(),
         }
@@ -197,7 +197,8 @@ impl World<'_> {
     /// Says which files are new.
     pub(super) fn report_results(&self) {
         let names = |is_new: bool| {
-            let drafts = self.drafts.iter().chain([&self.state_draft]).flatten();
+            let drafts = self.drafts.iter().flatten();
+            let drafts = drafts.chain(self.commit.as_ref().map(|commit| &commit.state));
             let drafts = drafts.filter(|draft| draft.is_installed() == Ok(is_new));
             Vec::from_iter(drafts.map(|draft| draft.shown.as_str())).join(", ")
         };

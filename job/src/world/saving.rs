@@ -1,103 +1,85 @@
-//! Saves the state of a job, and keeps the one before it.
-//!
-//! The first side writes, from the first copy of the state. What is read back must have the second side's header, and the checksum of the
-//! second copy.
+//! Takes the state that a run leaves out of its machine, and commits it with an entry of the history.
 
-use super::{World, agreed};
-use crate::job::previous;
+use super::World;
+use crate::doubts::some_of;
 use crate::machine::ended;
-use crate::state::format::{self, CountedFile, Flaw, Header};
-use crate::state::{self, Carried};
-use pasc_console::draft::Draft;
-use pasc_console::exit::Failed;
+use crate::state::commit::Durability;
+use crate::state::history::{Action, Run};
+use crate::state::saved::Saved;
+use pasc_console::exit::{Failed, twice_with_files};
+use pasc_console::report::count_grouped;
 use pasc_host::guard::Damaged;
-use std::fs::File;
-use std::io::{self, BufReader};
+use pasc_host::sides::both;
+use pasc_traces::shown;
+use std::path::Path;
 
-const BUFFER_BYTES: usize = 1 << 20;
 const DAMAGED: Damaged = Damaged("the new state");
 
-impl<'a> World<'a> {
-    /// What the first and the last side know of the state. In `plain` mode, they are the same side.
-    fn carried(&self) -> Result<[&'a Carried; 2], Failed> {
+impl World<'_> {
+    /// The new state, and each side's record of the run. All results must have been packed.
+    pub(super) fn conclude(&mut self) -> Result<(Saved, [Run; 2]), Failed> {
+        let machine = self.machines.pop().ok_or(DAMAGED)?;
+        let image = machine
+            .vm
+            .into_image()
+            .map_err(|failure| ended("the final state", &failure))?;
+        // In `plain` mode, one side stands for both.
+        let last = self.sides.len() - 1;
+        let sides = &mut self.sides;
+        let [(first, first_run), (second, second_run)] = twice_with_files(DAMAGED.0, |index| {
+            let side = &mut sides[index.min(last)];
+            let mut header = side.schedule.header()?;
+            header.checksum = image.tail.checksum;
+            let run = side.outcome(&header)?;
+            Ok((header, run))
+        })?;
+        let mut saved = Saved {
+            headers: [first, second],
+            entries: both(|index| {
+                let side = &mut sides[index.min(last)];
+                side.schedule.feed.ledger().entries.stored()
+            }),
+            image: Some(image),
+        };
+        let mut runs = [first_run, second_run];
+        for (run, digest) in runs.iter_mut().zip(saved.variables_sha256()?) {
+            run.variables_sha256 = digest;
+        }
+        Ok((saved, runs))
+    }
+
+    /// Writes the history, and the draft of the new state.
+    pub(super) fn draft_state(&mut self) -> Result<(), Failed> {
+        let (mut saved, runs) = self.conclude()?;
         let [first, last] = self
             .schedules()
-            .map(|schedule| schedule.plan.state.as_ref());
-        Ok([first.ok_or(DAMAGED)?, last.ok_or(DAMAGED)?])
-    }
-
-    /// Writes the drafts of the new state and of its predecessor, and verifies them.
-    pub(super) fn draft_state(&mut self) -> Result<(), Failed> {
-        let mut headers = Vec::new();
-        agreed(&mut self.sides, DAMAGED.0, |side| {
-            let header = side.schedule.header()?;
-            headers.push(header.clone());
-            Ok(header)
-        })?;
-        let entries = &self.sides[0].schedule.feed.ledger().entries;
-        let draft = self.state_draft.as_mut().ok_or(DAMAGED)?;
-        let snapshot = self.machines[0].vm.snapshot_parts();
-        let snapshot = snapshot.map_err(|failure| ended("the final state", &failure))?;
-        for header in &mut headers {
-            header.checksum = snapshot.2.checksum;
-        }
-        format::write(draft, &headers[0], entries, snapshot)
-            .map_err(|error| draft.failed(&error))?;
-        seal(draft, &headers[headers.len() - 1])?;
-        if self.carried()?[0].places.starts_empty {
-            return Ok(());
-        }
-        self.draft_previous([&headers[0], &headers[headers.len() - 1]])
-    }
-
-    /// Copies the old state. Its header learns of this run's files, so that none is forgotten if somebody goes back to it.
-    fn draft_previous(&mut self, new: [&Header; 2]) -> Result<(), Failed> {
-        let carried = self.carried()?;
-        let [written, expected] = [0, 1].map(|side| Header {
-            later_files: new[side]
-                .files
-                .iter()
-                .skip(carried[side].old.files.len())
-                .map(|file| CountedFile {
-                    learned: None,
-                    ..file.clone()
-                })
-                .collect(),
-            ..carried[side].old.clone()
+            .map(|schedule| schedule.plan.state.as_ref()?.history.as_ref());
+        let histories = [first.ok_or(DAMAGED)?, last.ok_or(DAMAGED)?];
+        let entries = [0, 1].map(|side| {
+            let run = &runs[side];
+            let mut entry =
+                histories[side].next_entry(Action::Run, summary(run), &run.time, run.number - 1);
+            entry.runs = vec![run.clone()];
+            entry.missing = None;
+            entry
         });
-        let old = &carried[0].places.old;
-        let source = File::open(old).map_err(|error| Failed::read(old.display(), &error))?;
-        let mut source = BufReader::with_capacity(BUFFER_BYTES, source);
-        if format::read_header(&mut source).ok().as_ref() != Some(&carried[1].old) {
-            return Err(state::replaced(old));
-        }
-        let paths = carried.map(|carried| previous(&carried.places.new));
-        let draft = self
-            .previous_draft
-            .insert(Draft::create(paths.each_ref().map(|path| &**path), true)?);
-        draft.model = Some(old.clone());
-        let copied =
-            format::write_header(draft, &written).and_then(|()| io::copy(&mut source, draft));
-        copied.map_err(|error| draft.failed(&error))?;
-        seal(draft, &expected)
+        self.commit
+            .as_mut()
+            .ok_or(DAMAGED)?
+            .add(histories, entries, &mut saved)
     }
 
     /// The last step of a run.
     pub(super) fn install_state(&self) -> Result<(), Failed> {
-        if let Some(previous) = &self.previous_draft {
-            previous.install()?;
-        }
         // A flipped bit can skip any step that led here, and a rerun would not make up for it.
         self.confirm_results()?;
-        let is_kept = self
-            .previous_draft
+        let commit = self
+            .commit
             .as_ref()
-            .map(Draft::is_installed)
-            .transpose()?;
-        if is_kept != Some(true) && !self.carried()?[1].places.starts_empty {
-            return Err(DAMAGED.into());
-        }
-        self.state_draft.as_ref().ok_or(DAMAGED)?.install()
+            .filter(|commit| commit.has_entry())
+            .ok_or(DAMAGED)?;
+        commit.state.install()?;
+        commit.finish(Durability::Synced)
     }
 
     /// Asks the file system whether the state is in place, if any side has meant to save it.
@@ -106,21 +88,24 @@ impl<'a> World<'a> {
             .sides
             .iter()
             .any(|side| side.schedule.plan.saves_state());
-        match &self.state_draft {
-            Some(draft) if draft.is_installed()? => Ok(()),
+        match &self.commit {
+            Some(commit) if commit.is_finished()? => Ok(()),
             _ if is_wanted => Err(DAMAGED.into()),
             _ => Ok(()),
         }
     }
 }
 
-fn seal(draft: &mut Draft, expected: &Header) -> Result<(), Failed> {
-    let found = draft.read_back(|file| match format::verify(file) {
-        Err(Flaw::Unreadable(error)) => Err(error),
-        found => Ok(found.ok()),
-    })?;
-    if found.as_ref() != Some(expected) {
-        return Err(DAMAGED.into());
+fn summary(run: &Run) -> String {
+    let files = run.counted_files();
+    let names = Vec::from_iter(
+        files
+            .iter()
+            .map(|file| shown(Path::new(&file.file), "stdin")),
+    );
+    let records = count_grouped(run.records, "record");
+    match some_of(&names) {
+        Some(names) => format!("run {}: {records} from {names}", run.number),
+        None => format!("run {}: {records}", run.number),
     }
-    Ok(())
 }

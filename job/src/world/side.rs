@@ -12,16 +12,21 @@ use crate::plan::{Delivery, Plan};
 use crate::printer::{Printer, Printing};
 use crate::read::intake::Opener;
 use crate::schedule::{Action, Member, Schedule};
+use crate::state::format::Header;
+use crate::state::history::Run;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::sum::Sum;
+use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::Whose;
 use pasc_traces::checksums::Stamper;
 use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::json;
 use pasc_vm::Value;
 use pasc_vm::error::ErrorCode;
 use pasc_vm::frame::Frame;
 use pasc_vm::process::Handled;
+use sha2::{Digest, Sha256};
 
 /// The text for stdout, or for one result file.
 pub(super) struct Channel<'a> {
@@ -37,12 +42,16 @@ pub(super) struct Channel<'a> {
 }
 
 impl<'a> Channel<'a> {
-    fn open(printing: &Printing, processes: &[Whose]) -> Result<Channel<'a>, Failed> {
+    fn open(
+        printing: &Printing,
+        processes: &[Whose],
+        takes_digest: bool,
+    ) -> Result<Channel<'a>, Failed> {
         let mut header = Vec::new();
         let mut channel = Channel {
             printer: Printer::new(printing, processes, &mut header)?,
             stamper: printing.stamper(),
-            packer: Packer::new(printing.packing),
+            packer: Packer::new(printing.packing, takes_digest),
             line: Vec::new(),
             printed: Vec::new(),
             sum: Sum::default(),
@@ -90,6 +99,8 @@ pub(super) struct Side<'a> {
     pub(super) results: Vec<Channel<'a>>,
     /// The frames for the watcher, until the world takes them.
     pub(super) withheld: Vec<Vec<u8>>,
+    /// For the history: the digest of the messages that have left.
+    messages: Option<Sha256>,
     /// The state of each process that was printed last.
     shown: Vec<Option<Value>>,
 }
@@ -97,15 +108,17 @@ pub(super) struct Side<'a> {
 impl<'a> Side<'a> {
     pub(super) fn open(plan: &'a Plan, open: Opener) -> Result<Side<'a>, Failed> {
         let all = plan.processes();
+        let has_state = plan.state.is_some();
         let results = plan.results.iter();
-        let results = results.map(|result| Channel::open(&result.printing, &all));
+        let results = results.map(|result| Channel::open(&result.printing, &all, has_state));
         Ok(Side {
-            stdout: Channel::open(&plan.stdout, &all)?,
+            stdout: Channel::open(&plan.stdout, &all, false)?,
             results: results.collect::<Result<_, _>>()?,
             shown: vec![None; all.len()],
             schedule: Schedule::new(plan, Feed::open(&plan.reading, all, open)?),
             tally: Tally::default(),
             withheld: Vec::new(),
+            messages: has_state.then(Sha256::new),
         })
     }
 
@@ -146,6 +159,9 @@ impl<'a> Side<'a> {
         let is_withheld = self.schedule.plan.delivery == Delivery::Withhold;
         let mut has_invalid_date = false;
         self.schedule.take(handled, |whose, frame, bytes| {
+            if let Some(hasher) = &mut self.messages {
+                add_message(hasher, frame);
+            }
             let mut results = self.results.iter_mut();
             let result = results.find(|result| result.printer.takes(frame));
             let channel = result.unwrap_or(&mut self.stdout);
@@ -247,6 +263,30 @@ impl<'a> Side<'a> {
         all.collect()
     }
 
+    /// The run as the history keeps it, but without the digest of the variables. `header` is that of the new state.
+    pub(super) fn outcome(&self, header: &Header) -> Result<Run, Damaged> {
+        const DAMAGED: Damaged = Damaged("the new state");
+        let plan = self.schedule.plan;
+        let mut run = plan.state.as_ref().ok_or(DAMAGED)?.run.clone();
+        run.layout = plan.reading.locator.layout();
+        for (result, channel) in run.results.iter_mut().zip(&self.results) {
+            result.sha256 = channel.packer.sha256().ok_or(DAMAGED)?;
+        }
+        let own = header
+            .files
+            .iter()
+            .rev()
+            .take_while(|file| file.run == run.number);
+        run.records = own.map(|file| file.records).sum();
+        run.doubts = self
+            .tally
+            .counts()
+            .map(|(cause, count)| (cause.name().to_owned(), count))
+            .collect();
+        run.messages_sha256 = json::hex(&self.messages.clone().ok_or(DAMAGED)?.finalize());
+        Ok(run)
+    }
+
     /// The exit code that the counts call for, unless the watcher decides.
     pub(super) fn code(&self) -> Code {
         if self.schedule.plan.delivery == Delivery::Withhold {
@@ -264,5 +304,15 @@ impl<'a> Side<'a> {
         causes
             .map(|(cause, _)| code_of(cause))
             .fold(Code::Done, Code::max)
+    }
+}
+
+/// A message enters with its type, its receiver and its body.
+#[inline(never)]
+fn add_message(hasher: &mut Sha256, frame: &Frame) {
+    hasher.update(frame.fingerprint.to_le_bytes());
+    for part in [frame.destination.as_bytes(), frame.body] {
+        hasher.update((part.len() as u32).to_le_bytes());
+        hasher.update(part);
     }
 }

@@ -1,13 +1,14 @@
 //! Opens the files of a run, and starts its machines.
 
 use super::side::Side;
-use super::{Watcher, World, prompt, results};
+use super::{Role, Watcher, World, prompt, results};
 use crate::feed::for_both_sides;
 use crate::machine::{Process, Subject, not_started};
 use crate::plan::Plan;
 use crate::read::intake::Opener;
 use crate::resume::Start;
 use crate::state::Carried;
+use pasc_console::draft::Draft;
 use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::interrupt::Deferred;
 use pasc_console::output::Standard;
@@ -32,8 +33,24 @@ pub fn run<'a>(
     start: Start,
     watch: &dyn Fn() -> Result<Box<dyn Watcher<'a> + 'a>, Failed>,
 ) -> Result<Code, Failed> {
-    let [plan, _] = plans;
     let drafts = results::drafts(plans)?;
+    let mut world = open(plans, start, drafts)?;
+    let mut watcher = watch()?;
+    world.role = watcher.role();
+    let _deferred = world.role.defers_interrupt.then(Deferred::begin);
+    pause::for_injector();
+    let ended = world.feed(watcher.as_mut());
+    pause::for_injector();
+    Ok(world.finish(ended, watcher.as_mut()))
+}
+
+/// `drafts` has one place for each result.
+pub(super) fn open<'a>(
+    plans: &'a [Plan; 2],
+    start: Start,
+    drafts: Vec<Option<Draft>>,
+) -> Result<World<'a>, Failed> {
+    let [plan, _] = plans;
     let out = prompt::Shared::new(Standard::unlocked());
     let worded = |failed: Failed| Failed::new(failed.code, failed.text.worded(plan.policy.wording));
     let share = Arc::new(prompt::Share::of(plan.reading.files()));
@@ -48,16 +65,13 @@ pub fn run<'a>(
             return Err(Damaged("the program or one of its options").into());
         }
     }
-    let machines = machines.map_err(worded)?;
-    let mut watcher = watch()?;
-    let mut world = World {
+    Ok(World {
         sides,
-        machines,
+        machines: machines.map_err(worded)?,
         out,
         drafts,
-        state_draft: start.draft,
-        previous_draft: None,
-        role: watcher.role(),
+        commit: start.commit,
+        role: Role::default(),
         is_answered: false,
         was_full: false,
         has_printed: false,
@@ -65,12 +79,7 @@ pub fn run<'a>(
         progress: Progress::of("input"),
         share,
         since: Instant::now(),
-    };
-    let _deferred = world.role.defers_interrupt.then(Deferred::begin);
-    pause::for_injector();
-    let ended = world.feed(watcher.as_mut());
-    pause::for_injector();
-    Ok(world.finish(ended, watcher.as_mut()))
+    })
 }
 
 fn open_sides<'a>(
@@ -129,7 +138,7 @@ pub fn start_machines<'a>(
 /// Continues from the state of a job, which an earlier version of the program may have written.
 fn take_over<'a>(plan: &'a Plan, carried: &Carried, state: Image) -> Result<Process<'a>, Failed> {
     let subject = &plan.subjects[0];
-    let path = carried.places.old.display();
+    let path = &carried.name;
     let refused = |error: RecoverError| {
         let code = match &error {
             RecoverError::Start(error) => return not_started(&subject.name, error),
@@ -140,7 +149,7 @@ fn take_over<'a>(plan: &'a Plan, carried: &Carried, state: Image) -> Result<Proc
             RecoverError::Data(_) | RecoverError::Upgrade(_) => Code::Io,
         };
         let ways_back =
-            "use a state from before that version, or correct the newer version of the program";
+            "undo the runs of that version, or correct the newer version of the program";
         let mut why = error.to_string().replace(WAYS_BACK, ways_back);
         if matches!(error, RecoverError::Upgrade(_)) {
             why += "\n   = a `migration` can convert old data; docs/operating/deploying-programs.md has the rules";

@@ -18,7 +18,7 @@ pub enum Rejection {
 }
 
 /// What a run has to expect from its watcher.
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, Default)]
 pub struct Role {
     /// It flips bits, so a trap is no news, and the other processes go on.
     pub injects_faults: bool,
@@ -38,9 +38,13 @@ pub struct Role {
 pub trait Watcher<'a> {
     fn role(&self) -> Role;
 
-    fn begin(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+    fn begin(&mut self, _world: &mut World<'a>) -> Result<(), Failed> {
+        Ok(())
+    }
 
-    fn before_input(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+    fn before_input(&mut self, _world: &mut World<'a>) -> Result<(), Failed> {
+        Ok(())
+    }
 
     /// Gives the present input to its machine.
     fn run<'m>(
@@ -50,25 +54,37 @@ pub trait Watcher<'a> {
     ) -> Result<Handled<'m>, Failure>;
 
     /// The handler has ended, in whatever way, and its outputs have not left yet.
-    fn after_handler(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+    fn after_handler(&mut self, _world: &mut World<'a>) -> Result<(), Failed> {
+        Ok(())
+    }
 
     /// Whether a rejection is expected, and so no doubt.
-    fn expects(&mut self, schedule: &Schedule, rejection: &Rejection) -> Result<bool, Failed>;
+    fn expects(&mut self, _schedule: &Schedule, _rejection: &Rejection) -> Result<bool, Failed> {
+        Ok(false)
+    }
 
     /// Takes each side's copy of a frame, if the plan withholds the outputs.
-    fn output(&mut self, schedule: &Schedule, frames: [&[u8]; 2]) -> Result<(), Failed>;
+    fn output(&mut self, _schedule: &Schedule, _frames: [&[u8]; 2]) -> Result<(), Failed> {
+        Ok(())
+    }
 
     /// Can end the run with [`World::stop_early`].
-    fn after_input(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+    fn after_input(&mut self, _world: &mut World<'a>) -> Result<(), Failed> {
+        Ok(())
+    }
 
     /// The last input has run.
-    fn end(&mut self, world: &mut World<'a>) -> Result<(), Failed>;
+    fn end(&mut self, _world: &mut World<'a>) -> Result<(), Failed> {
+        Ok(())
+    }
 
     /// Gives the verdict, even on a run that has failed. `is_whole` says whether the sides have reached their end without a failure.
-    fn finish(&mut self, world: &mut World<'a>, is_whole: bool, failures: &mut Vec<Failed>);
+    fn finish(&mut self, _world: &mut World<'a>, _is_whole: bool, _failures: &mut Vec<Failed>) {}
 
     /// Can say notes. Returns what to add to the line of counts.
-    fn summary(&self) -> String;
+    fn summary(&self) -> String {
+        String::new()
+    }
 }
 
 /// What a watcher can see and do.

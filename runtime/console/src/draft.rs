@@ -163,18 +163,7 @@ impl Draft {
         let [names, _] = twice(DAMAGED.0, |side| Ok::<_, Failed>(&both[side]))?;
         let renamed = self.disk.rename(&names.draft, &names.place);
         renamed.map_err(|error| self.failed(&error))?;
-        match self.folder.sync_all() {
-            // Some network file systems cannot sync a folder. Their server has answered the rename.
-            Err(error)
-                if matches!(
-                    error.kind(),
-                    ErrorKind::InvalidInput | ErrorKind::Unsupported
-                ) =>
-            {
-                Ok(())
-            }
-            synced => synced.map_err(|error| self.failed(&error)),
-        }
+        folder_synced(self.folder.sync_all()).map_err(|error| self.failed(&error))
     }
 
     /// Whether the draft has replaced the file, as the second side sees it.
@@ -217,6 +206,28 @@ impl Drop for Draft {
     }
 }
 
+/// Some network file systems cannot sync a folder. Their server has answered the rename.
+fn folder_synced(synced: io::Result<()>) -> io::Result<()> {
+    match synced {
+        Err(error)
+            if matches!(
+                error.kind(),
+                ErrorKind::InvalidInput | ErrorKind::Unsupported
+            ) =>
+        {
+            Ok(())
+        }
+        synced => synced,
+    }
+}
+
+/// Makes the name of a file survive a power cut.
+pub fn sync_folder_of(file: &Path) -> Result<(), Failed> {
+    let folder = std::fs::File::open(file.with_file_name("."));
+    let synced = folder.and_then(|folder| folder_synced(folder.sync_all()));
+    synced.map_err(|error| Failed::write(file.display(), &error))
+}
+
 /// Creates the folder of a file so that it survives a power cut.
 pub fn create_folder_of(file: &Path) -> Result<(), Failed> {
     let place = resolved(file);
@@ -226,9 +237,8 @@ pub fn create_folder_of(file: &Path) -> Result<(), Failed> {
         .take_while(|folder| !folder.exists());
     for folder in Vec::from_iter(missing).into_iter().rev() {
         let created = std::fs::create_dir_all(folder);
-        let parent = created.and_then(|()| std::fs::File::open(folder.with_file_name(".")));
-        let synced = parent.and_then(|parent| parent.sync_all());
-        synced.map_err(|error| Failed::write(file.display(), &error))?;
+        created.map_err(|error| Failed::write(file.display(), &error))?;
+        sync_folder_of(folder)?;
     }
     Ok(())
 }

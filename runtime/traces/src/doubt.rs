@@ -93,6 +93,8 @@ causes! {
     QuietInput = "quiet-input", "goes on with the other inputs";
     /// A run that was taken back had counted a file that is now gone.
     MissingFile = "missing-file", "goes on without its records";
+    /// Nothing is new, but a table, a parameter or the program has changed.
+    OutdatedResult = "outdated-result", "leaves the results as they are until a run has new records";
     /// The state has all files already.
     NothingNew = "nothing-new", "lets such a run succeed without writing anything";
     /// A record is older than the one before it.

@@ -8,7 +8,7 @@ use pasc_job::state::format::is_state;
 use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::{NoNode, RunArgs, run};
-use pasc_run::commands::{check, disasm, dump, explain, fmt, listing, new, test, verify};
+use pasc_run::commands::{check, disasm, dump, explain, fmt, history, listing, new, test, verify};
 use std::ffi::OsString;
 use std::path::Path;
 
@@ -31,6 +31,7 @@ enum Command {
     Check(check::CheckArgs),
     #[command(mut_args = hide_if_missing)]
     Run(Box<RunArgs>),
+    History(history::HistoryArgs),
     Test(test::TestArgs),
     Listing(listing::ListingArgs),
     Disasm(disasm::DisasmArgs),
@@ -104,6 +105,10 @@ fn dispatch() -> Result<Code, Failed> {
         Command::New(args) => new::new(args),
         Command::Check(args) => check::check(args, &NoNode),
         Command::Run(args) => run(args, &parse_run, &NoNode),
+        Command::History(args) => match parse()?.0.command {
+            Command::History(again) => history::history(args, &again),
+            _ => Err(pasc_host::guard::Damaged("an argument").into()),
+        },
         Command::Test(args) => test::test(args),
         Command::Listing(args) => listing::listing(args),
         Command::Disasm(args) => disasm::disasm(args),

@@ -16,10 +16,15 @@ use pasc_vm::wire::decode_value;
 impl Ledger<'_> {
     fn place(&self, Earlier { file, line }: Earlier) -> String {
         let file = &self.files[file as usize];
+        let before = if file.is_retracted {
+            ", before its correction"
+        } else {
+            ""
+        };
         match file.origin {
-            Origin::EarlierRun(run) => format!("{} in run {run}", file.name),
-            Origin::ThisRun(..) if line == 0 => file.name.clone(),
-            Origin::ThisRun(..) => format!("{}:{line}", file.name),
+            Origin::EarlierRun(run) => format!("{} in run {run}{before}", file.name),
+            _ if line == 0 => format!("{}{before}", file.name),
+            _ => format!("{}:{line}", file.name),
         }
     }
 
@@ -76,7 +81,7 @@ impl Ledger<'_> {
         );
         text += self.on_sources(identity, places).unwrap_or_default();
         text += phrase!(
-            "\n   = if this corrects that record, count the files again without the old one\
+            "\n   = if this corrects that record, correct or remove it in the earlier file, and add `--recount`\
              \n   = if they are separate, add a column to {}; or if all records of this file are new, add {}",
             pasc_traces::phrase::option("key"),
             Phrase::from(self.count_option(places[1].file as usize))
@@ -111,6 +116,15 @@ impl Ledger<'_> {
         Doubt::new(Cause::CopiedFile, text)
     }
 
+    pub(super) fn still_counts(&self, corrected: usize, earlier: Earlier) -> Doubt {
+        let name = &self.files[corrected].name;
+        let earlier = self.place(earlier);
+        let text = format!(
+            "{name} has lost a record that still counts, from {earlier}; if that record is wrong, correct it there too"
+        );
+        Doubt::new(Cause::ChangedFile, text)
+    }
+
     pub(super) fn copy_in_pipe(&self, earlier: usize) -> Problem {
         let earlier = self.whole(earlier);
         let text =
@@ -139,7 +153,14 @@ impl Ledger<'_> {
                 .map(|(file, _)| &*self.files[*file].name),
         );
         let records = count_grouped(self.skipped_records(), "known record");
-        Some(format!("note: skipped {records} in {}", some_of(&names)?).into())
+        let mut note = format!("note: skipped {records} in {}", some_of(&names)?);
+        if self.retracted > 0 {
+            note += &format!(
+                "; a recount has corrected or removed {} of them",
+                self.retracted
+            );
+        }
+        Some(note.into())
     }
 }
 

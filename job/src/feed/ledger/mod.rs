@@ -3,11 +3,12 @@
 //! Equal records within a file are separate, so the n-th copy of a record is known only if n of them have counted.
 
 pub(super) mod explain;
+mod retract;
 
 use crate::feed::Reading;
 use crate::identity::entries::{Earlier, Entries, MAX_FILES, MAX_RECENT};
-use crate::identity::places::{is_pipe, name_of, place_of};
-use crate::identity::{Identity, Known, Learned, Origin, Seen, type_stamps};
+use crate::identity::versions::Rows;
+use crate::identity::{Identity, Known, Learned, Origin, Seen};
 use crate::options::files::{Overlap, Scope};
 use crate::read::digest::{Digest, Outline};
 use foldhash::{HashMap, HashSet};
@@ -38,6 +39,16 @@ enum Relation {
     SameFile,
 }
 
+impl Relation {
+    /// The weakest relation under which an earlier record keeps one of this input from counting.
+    fn least_for(identity: &Identity) -> Relation {
+        match identity.overlap {
+            Some(Overlap::Count) => Relation::SameFile,
+            _ => Relation::Unclear,
+        }
+    }
+}
+
 pub(crate) struct Ledger<'a> {
     reading: &'a Reading,
     pub(crate) files: Vec<Seen>,
@@ -51,6 +62,8 @@ pub(crate) struct Ledger<'a> {
     waiting: Vec<(usize, Present<'a>)>,
     /// The files that had known records, and how many.
     skipped: Vec<(usize, u64)>,
+    /// How many of those a recount has removed.
+    retracted: u64,
 }
 
 /// A file while it is read.
@@ -70,6 +83,10 @@ struct Present<'a> {
     copies: HashMap<Digest, Vec<(Relation, Earlier)>>,
     first_entry: usize,
     counted: u64,
+    /// The records that belong to this run, unless all do, and the number of all that have been read.
+    selection: Option<(&'a Rows, usize)>,
+    /// If it was corrected: the records of its first version. Another one counts even if a recount has removed it from another file.
+    original: Option<HashSet<Digest>>,
 }
 
 impl<'a> Ledger<'a> {
@@ -83,6 +100,7 @@ impl<'a> Ledger<'a> {
             own: 0,
             waiting: Vec::new(),
             skipped: Vec::new(),
+            retracted: 0,
         }
     }
 
@@ -103,6 +121,21 @@ impl<'a> Ledger<'a> {
         true
     }
 
+    /// A file of this run, before its records are known.
+    fn seen(&self, source: usize, path: &Path, origin: Origin) -> Seen {
+        let reading = self.reading;
+        let identity = &reading.sources[source].identity;
+        let place = reading.locator.place(&reading.name_of(source, path));
+        Seen {
+            name: shown(path, "stdin"),
+            is_astray: reading.locator.is_astray(identity, place.as_deref()),
+            is_retracted: false,
+            place,
+            origin,
+            learned: Learned::of(identity, &[]),
+        }
+    }
+
     /// Starts a file at its first record.
     #[cold]
     pub(crate) fn begin(
@@ -118,19 +151,15 @@ impl<'a> Ledger<'a> {
             return Err(self.too_many("files"));
         }
         self.own = own;
-        let place = place_of(&reading.folder, &name_of(&reading.folder, path));
-        self.files.push(Seen {
-            name: shown(path, "stdin"),
-            is_astray: identity.is_astray(&reading.folder, place.as_deref()),
-            place,
-            origin: Origin::ThisRun(source, file),
-            learned: Learned {
-                input: identity.input.clone(),
-                recipe: identity.recipe,
-                columns: Some(outline.columns()),
-                ..Learned::default()
-            },
-        });
+        let mut seen = self.seen(source, path, Origin::ThisRun(source, file));
+        seen.learned.columns = Some(outline.columns());
+        let whole = seen.place.as_ref().map(|_| reading.name_of(source, path));
+        let whole = whole.map(|name| reading.locator.target(&name));
+        self.files.push(seen);
+        let kept = input.kept.get(path);
+        let version = kept.map(|kept| &kept.version);
+        let original = kept.and_then(|kept| kept.replaces.first());
+        let original = original.map(|it| reading.digests(source, path, Some(it), whose));
         let (is_forced, counts) = (
             identity.is_forced(path),
             identity.overlap == Some(Overlap::Count),
@@ -148,9 +177,10 @@ impl<'a> Ledger<'a> {
             copies: HashMap::default(),
             first_entry: self.entries.recent_count(),
             counted: 0,
+            selection: version.and_then(|it| Some((it.rows.as_ref()?, 0))),
+            original: (original.transpose()?).map(|(digests, _)| HashSet::from_iter(digests)),
         };
         let mut doubts = Vec::new();
-        let whole = path.canonicalize().ok().filter(|_| !is_pipe(path));
         let key = whole.map(|whole| (whole, identity.recipe, input.options.records.clone()));
         if let Some(first) = key.and_then(|key| self.by_path.insert(key, own)) {
             doubts.push(self.duplicate(first));
@@ -161,7 +191,7 @@ impl<'a> Ledger<'a> {
             && reading.can_reread(path)
         {
             let mut sums = vec![0];
-            for digest in reading.digests(source, path, whose)?.0 {
+            for digest in reading.digests(source, path, version, whose)?.0 {
                 add_row(&mut sums, digest);
             }
             let copies = self.copied_files(identity, &sums);
@@ -186,6 +216,12 @@ impl<'a> Ledger<'a> {
         let Some(present) = &mut self.present else {
             return Ok(Verdict::Count);
         };
+        if let Some((rows, read)) = &mut present.selection {
+            *read += 1;
+            if !rows.contains(*read - 1) {
+                return Ok(Verdict::Skip);
+            }
+        }
         let row = present.sums.len() - 1;
         add_row(&mut present.sums, digest);
         let is_copied = (present.copied.iter().flatten()).any(|rows| rows.contains(&row));
@@ -220,14 +256,16 @@ impl<'a> Ledger<'a> {
             return Verdict::Count;
         };
         let (identity, own) = (present.identity, self.own);
-        let least = match identity.overlap {
-            Some(Overlap::Count) => Relation::SameFile,
-            _ => Relation::Unclear,
-        };
+        let least = Relation::least_for(identity);
+        let is_retracted = |at: Earlier| self.files[at.file as usize].is_retracted;
+        // A record that the user has put back, or moved here, counts again.
+        let is_added = (present.original.as_ref()).is_some_and(|it| !it.contains(&digest));
+        let is_revived =
+            |relation, at| is_retracted(at) && (is_added || relation == Relation::SameFile);
         let related = || {
             let all = self.entries.with_id(digest);
             all.map(|(other, at)| (self.relation(identity, at.file as usize, own), other, at))
-                .filter(|(relation, ..)| *relation >= least)
+                .filter(|(relation, _, at)| *relation >= least && !is_revived(*relation, *at))
         };
         let copies = present.copies.entry(digest).or_insert_with(|| {
             let is_equal = |other: &Digest, file: usize| {
@@ -239,20 +277,24 @@ impl<'a> Ledger<'a> {
                 at.file as usize != own && is_equal(other, at.file as usize)
             });
             let mut copies = Vec::from_iter(equal.map(|(relation, _, at)| (relation, at)));
-            copies.sort_by_key(|(relation, _)| *relation);
+            copies.sort_by_key(|(relation, at)| (*relation, !is_retracted(*at), at.file, at.line));
             copies
         });
-        let verdict = match copies.pop() {
+        let copy = copies.pop();
+        let verdict = match copy {
             Some((Relation::SameFile, _)) => Verdict::Skip,
             Some((Relation::SameSource, _)) if identity.overlap.is_some() => Verdict::Skip,
             Some((_, earlier)) => Verdict::Known(earlier),
             None if identity.has_key => related()
-                .next()
+                .find(|(.., at)| !is_retracted(*at))
                 .map_or(Verdict::Count, |(.., at)| Verdict::Changed(at)),
             None => Verdict::Count,
         };
         if copies.is_empty() {
             copies.shrink_to_fit();
+        }
+        if let (Verdict::Skip, Some((_, at))) = (&verdict, copy) {
+            self.retracted += u64::from(is_retracted(at));
         }
         self.present = Some(present);
         verdict
@@ -387,19 +429,7 @@ impl<'a> Ledger<'a> {
     }
 }
 
-impl Learned {
-    pub(crate) fn cover(&mut self, outline: &Outline, whose: &[Whose]) {
-        let stamps = whose.iter().flat_map(|whose| type_stamps(whose.program));
-        let used = stamps.filter(|(fingerprint, _)| outline.fingerprints.contains(fingerprint));
-        self.types = used.map(|(_, stamp)| stamp).collect();
-        self.columns = Some(outline.columns());
-    }
-}
-
 #[inline]
 fn add_row(sums: &mut Vec<u64>, digest: Digest) {
-    sums.push(
-        sums.last()
-            .map_or(0, |sum| sum.wrapping_add(digest.start())),
-    );
+    sums.push(sums.last().map_or(0, |sum| Digest::add_to(*sum, &digest)));
 }

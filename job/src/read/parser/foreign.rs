@@ -30,9 +30,7 @@ impl Parser<'_> {
             Unusable::file(format_args!("{name}:{}", records.line()), why)
         })?;
         let rules = &mut self.rules[0];
-        let relative = path.strip_prefix(&self.files.folder).unwrap_or(path);
-        let relative = relative.strip_prefix(".").unwrap_or(relative);
-        rules.provenance.get_mut().file = shown(relative, "stdin");
+        rules.provenance.get_mut().file = shown(super::as_seen(&self.files.folder, path), "stdin");
         self.doubts.extend(records.doubt_at_start());
         Ok(records)
     }

@@ -66,6 +66,14 @@ pub struct Files {
     pub takes_digests: bool,
     /// Whether each record gets a digest.
     pub identifies: bool,
+    /// False if the paths only name the copies in a job's history.
+    pub are_on_disk: bool,
+}
+
+/// The path that a program gets as `@file`.
+pub(crate) fn as_seen<'p>(folder: &Path, path: &'p Path) -> &'p Path {
+    let relative = path.strip_prefix(folder).unwrap_or(path);
+    relative.strip_prefix(".").unwrap_or(relative)
 }
 
 impl Files {
@@ -77,6 +85,7 @@ impl Files {
             folder: PathBuf::new(),
             takes_digests: false,
             identifies: false,
+            are_on_disk: true,
         }
     }
 }
@@ -174,7 +183,7 @@ impl<'p> Parser<'p> {
             .paths
             .iter()
             .skip(1)
-            .filter(|path| path.as_os_str() != "-")
+            .filter(|path| files.are_on_disk && path.as_os_str() != "-")
         {
             path.metadata()
                 .map_err(|error| Unusable::read(path.display(), &error))?;

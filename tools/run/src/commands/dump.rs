@@ -48,7 +48,7 @@ fn each_line(
 ) -> Result<u32, Failed> {
     let (header, image) = state::read(path)?;
     let damaged = |error| Failed::file(path.display(), error);
-    let contents = Contents::new(image).map_err(damaged)?;
+    let contents = image.map(Contents::new).transpose().map_err(damaged)?;
     let mut crc = crc32fast::Hasher::new();
     let mut emit = |mut line: String| {
         line.push('\n');
@@ -70,7 +70,7 @@ fn each_line(
             quoted(value)
         ))?;
     }
-    for file in &header.files {
+    for file in header.files.iter().filter(|file| file.replaced.is_none()) {
         emit(format!(
             "{{\"file\": {}, \"run\": {}, \"records\": {}, \"bytes\": {}, \"sha256\": {}}}",
             quoted(&file.file),
@@ -80,6 +80,9 @@ fn each_line(
             quoted(&file.sha256)
         ))?;
     }
+    let Some(contents) = contents else {
+        return Ok(crc.finalize());
+    };
     for part in contents.schema.whole_parts() {
         for item in contents.items(&part) {
             let item = item.map_err(damaged)?;

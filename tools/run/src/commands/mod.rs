@@ -6,6 +6,7 @@ pub mod dump;
 pub mod explain;
 pub mod fmt;
 pub mod folders;
+pub mod history;
 pub mod listing;
 pub mod new;
 pub mod test;

@@ -141,14 +141,18 @@ pub fn with_coverage(path: &Path, build: Build) -> Result<Program, Failed> {
         Loaded::Source(source) => source,
         Loaded::Built(program) => return intact(&program, path).map(|()| *program),
     };
-    let compiled = compile_with(&source, || {
+    covered(path, &source, build)
+}
+
+pub(crate) fn covered(path: &Path, source: &SourceFile, build: Build) -> Result<Program, Failed> {
+    let compiled = compile_with(source, || {
         let mut options = build.options(keeps_debug());
         options.extras.coverage = true;
         options
     });
-    let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, &source))?;
+    let mut compiled = compiled.map_err(|diagnostics| refused(&diagnostics, source))?;
     if !HIDES_WARNINGS.load(Ordering::Relaxed) {
-        show(&compiled.warnings, &source);
+        show(&compiled.warnings, source);
     }
     intact(&compiled.program, path)?;
     source.name_files(&mut compiled.program);
@@ -168,6 +172,15 @@ pub(crate) fn watching(path: &Path, build: Build, expression: &str) -> Result<Pr
     };
     // The program's own errors come first.
     runnable(path, build)?;
+    watched(path, source, build, expression)
+}
+
+pub(crate) fn watched(
+    path: &Path,
+    source: SourceFile,
+    build: Build,
+    expression: &str,
+) -> Result<Program, Failed> {
     let text = format!(
         "{}\ninvariant \"{WATCH}\" {{\ndebug(({}))\ntrue\n}}\n",
         source.text,

@@ -8,6 +8,7 @@ use pasc_console::report::say;
 use pasc_host::sides::on_second_core;
 use pasc_lang::{MAX_MODULES, MAX_SOURCE_BYTES, SourceFile};
 use pasc_traces::bounded::read_text;
+use pasc_vm::Program;
 use std::ffi::OsStr;
 use std::io;
 use std::path::{Path, PathBuf};
@@ -107,4 +108,24 @@ pub fn check_ending(path: &Path, endings: &[&str]) -> Result<(), Failed> {
     }
     let text = format!("not a file with the ending `.{}`", endings.join("` or `."));
     Err(Failed::usage(format!("{}: {text}", path.display())))
+}
+
+/// The source that a built program holds.
+pub(crate) fn of_built(program: &Program) -> SourceFile {
+    let debug = &program.debug;
+    let starts = debug.modules.iter().map(|module| module.start as usize);
+    let bounds = Vec::from_iter(
+        [0].into_iter()
+            .chain(starts)
+            .chain([debug.source_text.len()]),
+    );
+    let text = |file: usize| debug.source_text.get(bounds[file]..bounds[file + 1]);
+    let main = SourceFile::new(&debug.source_name, text(0).unwrap_or_default());
+    main.clone().with_used_files(|key| {
+        let module = debug
+            .modules
+            .iter()
+            .position(|it| it.name == main.path_of(key))?;
+        text(module + 1).map(str::to_owned)
+    })
 }

@@ -28,6 +28,8 @@ pub(crate) struct Tools<'a> {
     pub(crate) expect: Option<&'a Path>,
     pub(crate) snapshots: &'a Snapshots<'a>,
     pub(crate) question: Option<&'a Question>,
+    /// Whether `--changes` starts with the value before all inputs.
+    pub(crate) shows_first_value: bool,
     pub(crate) invariants: When,
     pub(crate) defers_interrupt: bool,
 }
@@ -125,7 +127,9 @@ impl<'a> Watcher<'a> for Watchers<'a> {
         self.after_handler(world)?;
         if let Some(inspector) = &mut self.inspector {
             let text = inspector.begin(world.parts().1)?;
-            world.print(&text)?;
+            if self.tools.shows_first_value {
+                world.print(&text)?;
+            }
         }
         Ok(())
     }

@@ -251,18 +251,29 @@ fn contents(mut file: File) -> io::Result<Vec<u8>> {
     Ok(bytes)
 }
 
-/// Reads the results and removes their folder. A hidden file is a draft that a crash has left.
+/// Reads the results and removes their folder. A hidden file, or an unfinished entry of a history, is a draft that a crash has left.
 fn take_files() -> io::Result<BTreeMap<String, Vec<u8>>> {
     let folder = super::scratch_folder();
     let mut files = BTreeMap::new();
     if !folder.exists() {
         return Ok(files);
     }
-    for entry in folder.read_dir()? {
-        let entry = entry?;
-        let name = entry.file_name().to_string_lossy().into_owned();
-        if !name.starts_with('.') {
-            files.insert(name, fs::read(entry.path()).unwrap_or_default());
+    let mut unread = vec![folder.clone()];
+    while let Some(inner) = unread.pop() {
+        for entry in inner.read_dir()? {
+            let entry = entry?;
+            let path = entry.path();
+            let name = path
+                .strip_prefix(&folder)
+                .unwrap_or(&path)
+                .to_string_lossy();
+            if entry.file_type()?.is_dir() {
+                unread.push(entry.path());
+            } else if !entry.file_name().to_string_lossy().starts_with('.')
+                && !name.ends_with(".unfinished")
+            {
+                files.insert(name.into_owned(), fs::read(&path).unwrap_or_default());
+            }
         }
     }
     fs::remove_dir_all(folder)?;

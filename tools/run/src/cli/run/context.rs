@@ -11,6 +11,7 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record, say};
 use pasc_console::review::Review;
 use pasc_job::machine::Subject;
+use pasc_job::plan::Delivery;
 use pasc_job::resume::Start;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
@@ -28,6 +29,8 @@ pub(super) struct Context<'a> {
     pub(super) transcript: Option<&'a RefCell<String>>,
     /// Gets the lines that ran, instead of a report.
     pub(super) coverage: Option<&'a RefCell<Coverage>>,
+    /// Whether the command has done other work, so that the run may find nothing new.
+    pub(super) is_sequel: bool,
 }
 
 impl<'a> Context<'a> {
@@ -39,6 +42,7 @@ impl<'a> Context<'a> {
             command: None,
             transcript: None,
             coverage: None,
+            is_sequel: false,
         }
     }
 }
@@ -96,6 +100,7 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
         expect,
         snapshots: &snapshots,
         question: question.as_ref(),
+        shows_first_value: true,
         invariants: match &job.args.recorded {
             options if options.check => When::Always,
             options if options.final_invariants => When::Never,
@@ -116,6 +121,10 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
             .for_each(|plan| plan.policy.recording = Some(command.clone()));
     }
     let start = plan::resume(both, &mut plans, context.node)?;
+    if context.is_sequel && !start.saves_state() && plans[1].delivery != Delivery::Commit {
+        pasc_job::world::note_success();
+        return Ok(Code::Done);
+    }
     let subjects = &plans[0].subjects;
     let unoptimised = unoptimised_builds(request, subjects, context.effort)?;
     let builds = subjects.iter().zip(&unoptimised).map(|(subject, other)| {

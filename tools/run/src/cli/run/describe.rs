@@ -67,6 +67,7 @@ impl Request {
             test: None,
             options: args.options.clone(),
             files: args.files(first.chain(&args.more))?,
+            has_only_given_files: args.recount.is_given() && !args.recount.looks_at_inputs(),
         };
         Request::of_file(args.clone(), path, changes)
     }
@@ -96,22 +97,8 @@ impl Request {
     }
 
     pub(super) fn of_file(args: RunArgs, path: &Path, changes: Changes) -> Result<Request, Failed> {
-        let no_job = |why: &str| {
-            Failed::usage(format!(
-                "{why}; name a program and its inputs, as in `PROGRAM --trace FILE`, or a job file with `--job FILE`"
-            ))
-        };
-        if path == Path::new(file::NAME) && path.symlink_metadata().is_err() {
-            return Err(no_job("there is no pasc.toml in this folder"));
-        }
-        let path = if path.is_dir() {
-            &path.join(file::NAME)
-        } else {
-            path
-        };
-        let Some(file) = JobFile::read(path)? else {
-            return Err(no_job(&format!("{} is a cluster file", path.display())));
-        };
+        let advice = "name a program and its inputs, as in `PROGRAM --trace FILE`, or a job file with `--job FILE`";
+        let file = job_file_at(path, advice)?;
         let mut job = file.job(&changes)?;
         let given = &args.options;
         if given.output.is_some() || given.print.checksums || !given.recorded.only.is_empty() {
@@ -195,9 +182,11 @@ impl Request {
     pub(super) fn refuse_experiment(&self) -> Result<(), Failed> {
         let is_meant = self.args.dry_run || self.args.withholds_outputs();
         match self.experiment() {
-            Some(option) if self.writes_files() && !is_meant => Err(Failed::usage(format!(
-                "a run with {option} would not write the results of this job; add `--dry-run` to print them, or put settings for real runs into the job file"
-            ))),
+            Some(option) if self.writes_files() && !is_meant && !self.args.recount.is_given() => {
+                Err(Failed::usage(format!(
+                    "a run with {option} would not write the results of this job; add `--dry-run` to print them, or put settings for real runs into the job file"
+                )))
+            }
             _ => Ok(()),
         }
     }
@@ -209,14 +198,15 @@ impl Request {
             return None;
         }
         let state = self.job.state.as_ref()?;
-        Some(Places {
-            old: args.from.as_ref().unwrap_or(state).clone(),
-            new: match &args.scratch {
-                Some(folder) => folder.join("job.state"),
-                None => state.clone(),
-            },
-            starts_empty: args.new_state,
-        })
+        let mut places = Places::new(self.job.file.as_ref()?, state);
+        places.starts_empty = args.new_state;
+        if let Some(other) = &args.from {
+            places.old.clone_from(other);
+        }
+        if let Some(folder) = &args.scratch {
+            places.new = folder.join("job.state");
+        }
+        Some(places)
     }
 
     pub(super) fn conflict(&self) -> Option<&'static str> {
@@ -241,6 +231,10 @@ impl Request {
             "`--repair` and `--two-cores` need two copies, and `--mode plain` has one"
         } else if args.new_state && self.state_places().is_none() {
             "`--new-state` needs a job file with a line such as `state = \"books.state\"`, and has no effect on a test"
+        } else if (args.recount.is_given() || args.new_history) && self.state_places().is_none() {
+            "only a job with a `state` has a history"
+        } else if args.recount.is_given() && self.experiment().is_some() {
+            "`--recount` takes its settings from the kept runs; to give them others, change the job file, and add `--todays-settings`"
         } else if args.compare && self.state_places().is_some() && !args.new_state {
             "`--compare` cannot start from a state; compare one of the job's tests instead"
         } else if args.accept && protection.mode.len() > 1 {
@@ -267,6 +261,20 @@ impl Request {
             return None;
         })
     }
+}
+
+/// Reads the job file at a path, or in a folder. `advice` says what to do if there is none.
+pub(crate) fn job_file_at(path: &Path, advice: &str) -> Result<JobFile, Failed> {
+    let no_job = |why: &str| Failed::usage(format!("{why}; {advice}"));
+    if path == Path::new(file::NAME) && path.symlink_metadata().is_err() {
+        return Err(no_job("there is no pasc.toml in this folder"));
+    }
+    let path = if path.is_dir() {
+        &path.join(file::NAME)
+    } else {
+        path
+    };
+    JobFile::read(path)?.ok_or_else(|| no_job(&format!("{} is a cluster file", path.display())))
 }
 
 impl RunArgs {

@@ -4,9 +4,11 @@ mod context;
 mod describe;
 mod plan;
 mod recorded;
+mod recount;
 mod saved;
 mod tools;
 
+pub(crate) use describe::job_file_at;
 pub(crate) use recorded::{EXPECTED, expected_of, options_for, reads_foreign, relative};
 pub use saved::{NoNode, SavedTrace};
 pub(crate) use tools::check_job;
@@ -31,6 +33,7 @@ use pasc_job::machine::Subject;
 use pasc_job::options::{FAULTS, JobArgs, assignment};
 use pasc_job::plan::Delivery;
 use pasc_vm::record::contents::Contents;
+use recount::RecountArgs;
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
@@ -62,6 +65,10 @@ Examples:
   Run the job in pasc.toml, as it is and with another file for its input `usage`:
     pasc run
     pasc run --input usage=may.csv
+
+  Count a job's kept runs again, after you have corrected an export, or with another price list in run 4:
+    pasc run --recount
+    pasc run --recount --in-run 4 --input prices=prices.csv
 
   Print what the program sends:
     pasc run bank.pasc --trace trace.jsonl
@@ -115,6 +122,11 @@ pub struct RunArgs {
     /// Start a job that has a `state` for the first time, with an empty one
     #[arg(long, conflicts_with = "from")]
     new_state: bool,
+    /// Start a new history from the job's state, because the old one is lost
+    #[arg(long, conflicts_with_all = ["new_state", "recount", "from", "dry_run", "expect", "explain", "changes"])]
+    new_history: bool,
+    #[command(flatten)]
+    recount: RecountArgs,
     /// Write the results and the state of a job into this folder instead, for `pasc inject`
     #[arg(long, hide = true)]
     scratch: Option<PathBuf>,
@@ -215,7 +227,7 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
         say(note);
     }
     let review = Review::new(args.accept, args.full);
-    let ended = run_reviewed(requests.each_ref(), &Context::new(node, &review));
+    let ended = recount::with_history(requests.each_ref(), Context::new(node, &review));
     compare()?;
     twice("an argument", |side| Ok::<_, Failed>(&requests[side]))?;
     if ended.is_err() {

@@ -120,12 +120,13 @@ pub(super) fn resume(
 }
 
 /// Each finding of `pasc check --upgrade` is a doubt. If the program cannot take the state over at all, starting it says so.
-fn doubt_upgrade(start: &Start, plan: &mut Plan) {
+pub(super) fn doubt_upgrade(start: &Start, plan: &mut Plan) {
     let is_changed = plan.state.as_ref().is_some_and(Carried::has_new_program);
     let Some(schema) = is_changed.then(|| start.schema()).flatten() else {
         return;
     };
-    let findings = Findings::new(&schema, None, &plan.subjects[0].program, true);
+    let old = plan.state.as_ref().and_then(Carried::old_program);
+    let findings = Findings::new(&schema, old.as_ref(), &plan.subjects[0].program, true);
     let doubts = findings
         .errors
         .into_iter()

@@ -12,6 +12,7 @@ use pasc_console::exit::Failed;
 use pasc_console::report::{count_grouped, say};
 use pasc_job::machine::{Process, Subject};
 use pasc_job::schedule::Schedule;
+use pasc_job::state::Carried;
 use pasc_traces::Record;
 use pasc_vm::process::{Failure, Handled};
 use std::str::FromStr;
@@ -120,10 +121,14 @@ impl<'a> Inspector<'a> {
         schedule: &Schedule,
         machine: &mut Process<'p>,
     ) -> Result<String, Failed> {
+        let run = schedule.plan.state.as_ref().and_then(Carried::replayed_run);
+        let run = run
+            .map(|number| format!("run {number}: "))
+            .unwrap_or_default();
         match (&mut self.watch, self.explanation.take()) {
             (_, Some(explanation)) => {
                 let gap = if self.found > 1 { "\n" } else { "" };
-                Ok(gap.to_owned() + &explanation.text(schedule, machine)?)
+                Ok(gap.to_owned() + &run + &explanation.text(schedule, machine)?)
             }
             (Some((process, watch)), _) if *process == schedule.input.process => {
                 let changes = watch.changes(machine)?;
@@ -134,7 +139,7 @@ impl<'a> Inspector<'a> {
                 Ok(lines
                     .map(|line| {
                         format!(
-                            "{}: {line}, by {}\n",
+                            "{run}{}: {line}, by {}\n",
                             schedule.cause().place,
                             schedule.input_text()
                         )
