@@ -2,13 +2,15 @@
 """Tries jobs under faults and at large sizes, and checks their results.
 
 `faults` runs `pasc inject --level run` on a job that sorts and writes two files, on one that continues from a state,
-and on one that skips an overlap.
+on one that skips an overlap, on a recount, and on `pasc history verify`.
+`history` prints the cost of a run, the cost of `verify`, and the history's size, after 100 and 1,000 daily runs.
 `sizes` prints the processor time and the peak memory of jobs with many keys, known records or known files.
 `cores` prints the elapsed time of two jobs on one core and with `--two-cores`; it needs an idle machine.
 """
 
 import argparse
 import datetime
+import gzip
 import os
 import random
 import shutil
@@ -83,13 +85,34 @@ def overlap(parent: Path) -> Path:
     return folder
 
 
+def history(parent: Path) -> Path:
+    """Three runs, of which the second has a file that was corrected afterwards."""
+    folder = daily(parent)
+    pasc(folder, "run")
+    (folder / "exports/2030-01-06.csv").write_text("Account,Amount\nshop,1.00\n")
+    pasc(folder, "run")
+    export = folder / "exports/2030-01-05.csv"
+    export.write_text("".join(export.read_text().splitlines(keepends=True)[:-1]) + "shop,2.00\n")
+    return folder
+
+
+FAULT_JOBS = {
+    "billing": (billing, []),
+    "daily": (daily, []),
+    "overlap": (overlap, []),
+    "recount": (history, ["--", "--recount"]),
+    "verify": (history, ["--", "history", "verify"]),
+}
+
+
 def faults(parent: Path, job: str | None, further: list[str]) -> int:
     worst = 0
-    for make in (billing, daily, overlap):
-        if job not in (None, make.__name__):
+    for name, (make, words) in FAULT_JOBS.items():
+        if job not in (None, name):
             continue
-        print(f"== {make.__name__}", flush=True)
-        worst = max(worst, subprocess.run([PASC, "inject", "--level", "run", *further], cwd=make(parent), check=False).returncode)
+        print(f"== {name}", flush=True)
+        command = [PASC, "inject", "--level", "run", *further, *words]
+        worst = max(worst, subprocess.run(command, cwd=make(parent / name), check=False).returncode)
     return worst
 
 
@@ -156,6 +179,39 @@ def sizes(parent: Path) -> int:
     return 0
 
 
+def processor_time(folder: Path, *arguments: str) -> float:
+    child = subprocess.Popen([PASC, *arguments], cwd=folder, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL)
+    _, status, usage = os.wait4(child.pid, 0)
+    if status:
+        sys.exit(f"error: `pasc {' '.join(arguments)}` has failed")
+    return usage.ru_utime + usage.ru_stime
+
+
+def daily_runs(parent: Path) -> int:
+    for rows in (10, 2000):
+        folder = counter(parent / f"days{rows}", SUMMARY, 'state = "books.state"')
+        draw = random.Random(1)
+        times, gzipped = [], 0
+        for day in range(1, 1001):
+            text = "key,id,note\n" + "".join(f"{row % 10},{day * rows + row},order of customer {draw.randrange(9999)}\n" for row in range(rows))
+            export = folder / f"in/{day}.csv"
+            export.write_text(text)
+            gzipped += len(gzip.compress(text.encode(), 6))
+            times.append(processor_time(folder, "run", *["--new-state"] * (day == 1)))
+            export.unlink()
+            if day in (100, 1000):
+                if not (folder / "totals.csv").read_text().endswith(f"\n10,{day * rows}\n"):
+                    sys.exit("error: the result is wrong")
+                copies, entries = (sum(file.stat().st_size for file in folder.glob(f"books.history/{files}")) for files in ("copies/*", "*.json"))
+                print(
+                    f"{day:,} runs of {rows:,} rows: a run {statistics.median(times[-20:]) * 1000:.0f} ms, "
+                    f"verify {processor_time(folder, 'history', 'verify'):.2f} s, gzipped inputs {gzipped / 1000:,.0f} kB, "
+                    f"copies {copies / 1000:,.0f} kB, entries {entries / 1000:,.0f} kB",
+                    flush=True,
+                )
+    return 0
+
+
 def cores(parent: Path) -> int:
     rows = 200_000
     counting = counter(parent / "counter", SUMMARY, "")
@@ -175,13 +231,13 @@ def elapsed(folder: Path, *options: str) -> float:
 
 def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, epilog="Further options go to `pasc inject`, such as `--samples 10000`.")
-    parser.add_argument("part", choices=["faults", "sizes", "cores"])
-    parser.add_argument("--job", choices=["billing", "daily", "overlap"], help="with `faults`: only this one")
+    parser.add_argument("part", choices=["faults", "history", "sizes", "cores"])
+    parser.add_argument("--job", choices=list(FAULT_JOBS), help="with `faults`: only this one")
     args, further = parser.parse_known_args()
     with tempfile.TemporaryDirectory() as name:
         if args.part == "faults":
             return faults(Path(name), args.job, further)
-        return sizes(Path(name)) if args.part == "sizes" else cores(Path(name))
+        return {"history": daily_runs, "sizes": sizes, "cores": cores}[args.part](Path(name))
 
 
 if __name__ == "__main__":

@@ -208,6 +208,7 @@ impl InjectArgs {
     }
 }
 
+/// Whether a word in the program's place is the first one after `--`.
 fn is_option(word: &std::path::Path) -> bool {
-    word.as_os_str().as_encoded_bytes().starts_with(b"--")
+    word.as_os_str().as_encoded_bytes().starts_with(b"--") || word.as_os_str() == "history"
 }

@@ -44,7 +44,7 @@ pub(super) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
         arguments: Vec::new(),
         only: only(args)?,
         piped_input: is_piped.then(read_stdin).transpose()?,
-        writes_files: !job.outputs.is_empty() || job.state.is_some(),
+        writes_files: !is_about_history(args) && (!job.outputs.is_empty() || job.state.is_some()),
         seed: args.seed.unwrap_or(0),
         threads: args.threads.map_or(processors, usize::from),
     };
@@ -89,7 +89,20 @@ fn read_stdin() -> Result<Vec<u8>, Failed> {
     Ok(bytes)
 }
 
+/// Whether the words after `--` are a command such as `history verify`.
+fn is_about_history(args: &InjectArgs) -> bool {
+    args.run_options()
+        .next()
+        .is_some_and(|word| word == "history")
+}
+
 fn arguments(args: &InjectArgs, mode: ModeName, writes_files: bool) -> Vec<OsString> {
+    if is_about_history(args) {
+        return args
+            .run_options()
+            .chain(args.studied().arguments())
+            .collect();
+    }
     let mut words = vec!["run".into()];
     words.extend(args.studied().arguments());
     words.push(format!("--mode={}", mode.label()).into());

@@ -120,10 +120,10 @@ fn apply(diff: &str, path: &Path) {
     std::fs::write(path, patched(&program, diff)).unwrap();
 }
 
-/// Follows a page of `docs/learning/`. Its `diff` blocks change `program`, unless the text before them ends with the job file's name.
+/// Follows a page of `docs/`. Its `diff` blocks change `program`, unless the text before them ends with the job file's name.
 fn follow(page: &str, program: &str, port: Option<u16>) {
-    let mut shell = Shell::start(folder(page));
-    let page = content(&format!("docs/learning/{page}.md"));
+    let mut shell = Shell::start(folder(page.rsplit('/').next().unwrap()));
+    let page = content(&format!("docs/{page}.md"));
     let parts: Vec<&str> = page.split("```").collect();
     assert!(page.contains("```console"));
     for [before, block] in parts.as_chunks().0 {
@@ -150,28 +150,33 @@ fn follow(page: &str, program: &str, port: Option<u16>) {
 
 #[test]
 fn the_first_tutorial_does_what_it_shows() {
-    follow("first-program", "sales.pasc", None);
+    follow("learning/first-program", "sales.pasc", None);
 }
 
 #[test]
 fn the_page_on_traces_does_what_it_shows() {
-    follow("traces", "doors.pasc", None);
+    follow("learning/traces", "doors.pasc", None);
 }
 
 #[test]
 fn the_page_on_debugging_does_what_it_shows() {
-    follow("debugging", "bank.pasc", None);
+    follow("learning/debugging", "bank.pasc", None);
 }
 
 #[test]
 fn the_page_on_bytecode_does_what_it_shows() {
-    follow("listings", "counter.pasc", None);
+    follow("learning/listings", "counter.pasc", None);
+}
+
+#[test]
+fn the_page_on_histories_does_what_it_shows() {
+    follow("reference/history", "shop.pasc", None);
 }
 
 #[test]
 #[ignore = "second tier: needs curl"]
 fn the_tutorial_does_what_it_shows() {
-    follow("tutorial", "bank.pasc", Some(free_ports(3)));
+    follow("learning/tutorial", "bank.pasc", Some(free_ports(3)));
 }
 
 #[test]

@@ -11,8 +11,17 @@ fn released_job(name: &str) -> PathBuf {
     job
 }
 
+fn pasc(job: &Path, line: &str) -> Ran {
+    Ran::of(
+        command(&Vec::from_iter(line.split(' ')))
+            .current_dir(job)
+            .output()
+            .unwrap(),
+    )
+}
+
 fn run(job: &Path) -> Ran {
-    Ran::of(command(&["run"]).current_dir(job).output().unwrap())
+    pasc(job, "run")
 }
 
 fn result(job: &Path, name: &str) -> String {
@@ -35,12 +44,58 @@ fn a_state_keeps_its_balances_timers_and_known_files() {
 }
 
 #[test]
-fn the_previous_state_takes_back_the_last_run() {
+fn the_previous_state_takes_back_one_run() {
     let job = released_job("job_released_previous");
     let owed = result(&job, "owed.csv");
+    assert_has(
+        &pasc(&job, "history undo").err,
+        "took back run 2, which counted day2.csv",
+    );
+    assert_has(
+        &pasc(&job, "history undo").err,
+        "run 1 cannot be taken back",
+    );
     std::fs::remove_file(job.join("owed.csv")).unwrap();
+    let ran = run(&job);
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert_eq!(result(&job, "owed.csv"), owed);
+    assert_has(
+        &pasc(&job, "history verify").out,
+        "replayed run 2 from the kept state after run 1",
+    );
+}
+
+#[test]
+fn the_previous_state_stands_in_for_a_lost_one() {
+    let job = released_job("job_released_lost");
+    let owed = result(&job, "owed.csv");
+    for name in ["owed.csv", "books.state"] {
+        std::fs::remove_file(job.join(name)).unwrap();
+    }
+    assert_has(&run(&job).err, "cp books.state.previous books.state");
     std::fs::copy(job.join("books.state.previous"), job.join("books.state")).unwrap();
     let ran = run(&job);
     assert_eq!(ran.code, 0, "{}", ran.err);
     assert_eq!(result(&job, "owed.csv"), owed);
+}
+
+#[test]
+fn a_state_is_the_start_of_its_history() {
+    let job = released_job("job_released_history");
+    file(&job, "day3.csv", DAY_3);
+    assert_eq!(run(&job).code, 0);
+    file(&job, "day3.csv", DAY_3.replace("-1.10", "-2.20"));
+    assert_eq!(pasc(&job, "run --recount").code, 0);
+    assert_has(&result(&job, "owed.csv"), "bob,97.80");
+    assert_has(
+        &pasc(&job, "run --recount=all").err,
+        "the history keeps run 3",
+    );
+    for run in [3, 2] {
+        assert_has(
+            &pasc(&job, "history undo").err,
+            &format!("took back run {run}"),
+        );
+        assert_eq!(pasc(&job, "history verify").code, 0);
+    }
 }

@@ -112,7 +112,7 @@ impl Timeline {
 
     fn advice(&self) -> Phrase {
         if self.precedes_state && !self.has_gone_back {
-            "\n   = the state has newer records; to count the files in order, go back to an earlier state".into()
+            "\n   = the state has newer records; to count the files in order, take the later runs back with `pasc history undo`".into()
         } else if self.falls > 3 * self.rises {
             phrase!(
                 "\n   = the newest records seem to come first; {} puts them in order",

@@ -65,11 +65,12 @@ fn a_run_whose_stdout_is_closed_commits_nothing() {
     assert!(!desk.has("totals.csv"));
 }
 
-/// Runs the job under strace, which writes `calls.log`. Returns whether it has succeeded.
-pub(super) fn traced(desk: &Desk, option: &str) -> bool {
+/// Runs a command under strace, which writes `calls.log`. Returns whether it has succeeded.
+pub(super) fn traced(desk: &Desk, line: &str, option: &str) -> bool {
     let mut strace = Command::new("strace");
-    strace.args(["-o", "calls.log", "-y", "-e", option, executable(), "run"]);
+    strace.args(["-o", "calls.log", "-y", "-e", option, executable()]);
     strace
+        .args(line.split(' '))
         .current_dir(&desk.0)
         .output()
         .expect("strace is installed")
@@ -77,24 +78,33 @@ pub(super) fn traced(desk: &Desk, option: &str) -> bool {
         .success()
 }
 
-/// Runs the job, and returns options of strace that kill it or fail a call, for each call on its files from the first draft on.
-pub(super) fn faults(desk: &Desk) -> Vec<String> {
-    assert!(traced(desk, "trace=%file,%desc"));
+/// Runs a command, and returns options of strace that kill it or fail a call, for each chosen call on its files from the first draft on.
+pub(super) fn faults(desk: &Desk, line: &str, is_chosen: fn(&str) -> bool) -> Vec<String> {
+    assert!(traced(desk, line, "trace=%file,%desc"), "{line}");
     let log = desk.text("calls.log");
     let folder = desk.0.file_name().unwrap().to_str().unwrap();
     let mut counts = BTreeMap::new();
     let mut faults = Vec::new();
-    for (call, rest) in log.lines().filter_map(|line| line.split_once('(')) {
+    let mut has_draft = false;
+    for line in log.lines() {
+        let Some((call, rest)) = line.split_once('(') else {
+            continue;
+        };
         let number = counts
             .entry(call)
             .and_modify(|count| *count += 1)
             .or_insert(1);
-        if rest.contains(".pasc-new") || !faults.is_empty() && rest.contains(folder) {
+        let is_draft = rest.contains(".pasc-new");
+        has_draft |= is_draft;
+        if has_draft
+            && (is_draft || rest.contains(folder) || rest.contains("books."))
+            && is_chosen(line)
+        {
             let effects = ["signal=KILL", "error=ENOSPC"];
             faults.extend(effects.map(|effect| format!("inject={call}:{effect}:when={number}")));
         }
     }
-    assert!(faults.len() > 60, "{log}");
+    assert!(faults.len() >= 10, "{log}");
     faults
 }
 
@@ -112,12 +122,12 @@ fn a_kill_or_an_error_at_any_call_leaves_each_result_old_or_whole() {
     let new = [TOTALS, "{\"rows\": 3}\n"];
     desk.must("run");
     let mut seen = std::collections::BTreeSet::new();
-    for fault in faults(&desk) {
+    for fault in faults(&desk, "run", |_| true) {
         files
             .iter()
             .zip(old)
             .for_each(|(file, text)| desk.write(file, text));
-        let has_succeeded = traced(&desk, &fault);
+        let has_succeeded = traced(&desk, "run", &fault);
         let found = files.map(|file| desk.text(file));
         for index in 0..2 {
             assert!(

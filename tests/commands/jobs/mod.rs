@@ -5,6 +5,7 @@ mod doubts;
 mod driver;
 mod ending;
 mod file;
+mod history;
 mod layouts;
 mod order;
 mod overlaps;

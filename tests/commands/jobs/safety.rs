@@ -216,8 +216,8 @@ fn new_files_are_no_more_readable_than_the_inputs() {
         desk.write("pay2.csv", "who,amount\neve,1\n");
         desk.must("run");
         let kept = if input == 0o644 { 0o600 } else { input };
-        let modes =
-            ["totals-0002.csv", "main.state", "main.state.previous"].map(|name| desk.mode(name));
+        let modes = ["totals-0002.csv", "main.state", "main.history/000002.json"]
+            .map(|name| desk.mode(name));
         assert_eq!(modes, [0o660, kept, kept]);
     }
 }
@@ -418,7 +418,7 @@ fn a_new_project_holds_no_value_of_its_sample() {
             "{text}"
         );
     }
-    for pattern in ["*.state", "*.state.previous", "/*.csv", "/results/"] {
+    for pattern in ["*.state", "*.history/", "/*.csv", "/results/"] {
         assert!(
             project
                 .text(".gitignore")

@@ -1,6 +1,6 @@
 //! A run counts completely or not at all.
 
-use super::super::commit::{faults, traced, waiting_run};
+use super::super::commit::{traced, waiting_run};
 use super::*;
 use std::io::Write;
 
@@ -14,8 +14,11 @@ fn going_back_one_run_lets_a_corrected_file_count() {
     desk.pay("in/2.csv", "bob,100");
     desk.must("run");
     desk.pay("in/2.csv", "bob,1");
-    desk.changes_nothing("run", 1, &["first go back to a state from before run 2"]);
-    desk.copy("books.state.previous", "books.state");
+    desk.changes_nothing("run", 1, &["if it corrects that file, add `--recount`"]);
+    assert_has(
+        &desk.must("history undo").err,
+        "writes the same: totals-0002.csv",
+    );
     desk.changes_nothing(
         "run",
         5,
@@ -33,10 +36,10 @@ fn going_back_one_run_lets_a_corrected_file_count() {
     assert_has(&desk.text("totals-0003.csv"), "bob,7.00");
 
     // The same bytes again, as after a kill between the renames.
-    desk.copy("books.state.previous", "books.state");
+    desk.must("history undo");
     desk.must("run");
     desk.remove("books.state");
-    desk.remove("books.state.previous");
+    desk.remove_history();
     desk.changes_nothing("run --new-state", 5, &["totals-0002.csv: this result"]);
 }
 
@@ -46,7 +49,7 @@ fn going_back_forgets_no_file_and_renews_the_results() {
     desk.pay("in/2.csv", "bob,100");
     desk.must("run");
     desk.remove("in/2.csv");
-    desk.copy("books.state.previous", "books.state");
+    desk.must("history undo");
     desk.changes_nothing(
         "run",
         1,
@@ -73,7 +76,12 @@ fn the_folder_can_move_and_a_private_state_stays_private() {
         &["skipped 1 file"],
     );
     assert_eq!(moved.rows(), 4);
-    for name in ["books.state", "books.state.previous"] {
+    moved.must("history verify");
+    for name in moved
+        .history_files()
+        .into_iter()
+        .chain(["books.state".to_owned()])
+    {
         assert_eq!(
             moved.0.join(name).metadata().unwrap().permissions().mode() & 0o777,
             0o600
@@ -105,73 +113,29 @@ fn a_second_run_stays_out_and_a_killed_one_does_not_count() {
 
 #[test]
 #[ignore = "second tier: needs strace"]
-fn after_a_kill_or_an_error_at_any_call_a_rerun_counts_each_record_once() {
-    let desk = Desk::books("interrupted");
-    desk.must("build main.pasc");
-    desk.write(
-        "pasc.toml",
-        desk.text("pasc.toml").replace("main.pasc", "main.pascb"),
-    );
-    desk.pay("in/2.csv", "bob,1");
-    desk.must("run");
-    desk.pay("in/3.csv", "bob,4");
-    let files = [
-        "books.state",
-        "books.state.previous",
-        "totals.csv",
-        "out/count.jsonl",
-    ];
-    let old = files.map(|name| desk.bytes(name));
-    let faults = faults(&desk);
-    let new = files.map(|name| desk.bytes(name));
-    let mut seen = std::collections::BTreeSet::new();
-    for fault in faults {
-        files
-            .iter()
-            .zip(&old)
-            .for_each(|(name, bytes)| desk.write(name, bytes));
-        let has_succeeded = traced(&desk, &fault);
-        let found = files.map(|name| desk.bytes(name));
-        for index in 0..files.len() {
-            assert!(
-                found[index] == new[index] || found[index] == old[index],
-                "{fault}: {}",
-                files[index]
-            );
-        }
-        let has_counted = found[0] == new[0];
-        assert!(found == new || !has_counted && !has_succeeded, "{fault}");
-        seen.insert(found);
-        assert_eq!(desk.pasc("run").code, i32::from(has_counted), "{fault}");
-        assert!(files.map(|name| desk.bytes(name)) == new, "{fault}");
-        desk.assert_no_draft();
-    }
-    assert_eq!(
-        seen.len(),
-        5,
-        "the faults come before, between and after the renames"
-    );
-}
-
-#[test]
-#[ignore = "second tier: needs strace"]
 fn all_drafts_are_synced_first_and_the_state_is_renamed_last() {
     let desk = Desk::books("order");
     desk.pay("in/2.csv", "bob,1");
-    assert!(traced(&desk, "trace=fsync,fdatasync,/^rename"));
+    assert!(traced(&desk, "run", "trace=fsync,fdatasync,/^rename"));
     let log = desk.text("calls.log");
     let steps = log.lines().filter_map(|line| {
         let (call, rest) = line.split_once('(')?;
         let path = rest.split(['>', '"']).find(|part| part.contains('/'))?;
         let name = path.rsplit('/').next()?;
-        let name = name.strip_suffix(".pasc-new").unwrap_or("folder");
+        let name = match name.strip_suffix(".pasc-new") {
+            Some(name) if name.ends_with(".gz") => "copy",
+            Some(name) => name,
+            None if name.ends_with(".unfinished") => name,
+            None => "folder",
+        };
         Some(format!("{} {name}", &call[..5]))
     });
     assert_eq!(
         Vec::from_iter(steps).join(", "),
-        "fsync .totals.csv, fsync .count.jsonl, fsync .books.state, fsync .books.state.previous, \
+        "fsync .totals.csv, fsync .count.jsonl, fsync copy, renam copy, fsync folder, \
+         fsync .000002.unfinished, renam .000002.unfinished, fsync folder, fsync .books.state, \
          renam .totals.csv, fsync folder, renam .count.jsonl, fsync folder, \
-         renam .books.state.previous, fsync folder, renam .books.state, fsync folder"
+         renam .books.state, fsync folder, renam 000002.unfinished, fsync folder"
     );
 }
 

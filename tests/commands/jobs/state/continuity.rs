@@ -23,10 +23,9 @@ on timer tick { set tick in 45m; report("tick", visits.len()) }
 
 /// The outputs of all runs, and the final state without its list of files.
 fn outcome(desk: &Desk, files: &[&[String]], header: &str) -> (String, Vec<String>) {
-    for name in ["books.state", "books.state.previous"] {
-        if desk.has(name) {
-            desk.remove(name);
-        }
+    if desk.has("books.state") {
+        desk.remove("books.state");
+        desk.remove_history();
     }
     let mut outputs = String::new();
     for (index, lines) in files.iter().enumerate() {
@@ -35,6 +34,7 @@ fn outcome(desk: &Desk, files: &[&[String]], header: &str) -> (String, Vec<Strin
             .must(if index == 0 { "run --new-state" } else { "run" })
             .out;
     }
+    desk.must("history verify");
     let dump = desk.must("dump books.state").out;
     let state = dump
         .lines()
@@ -117,7 +117,9 @@ fn a_file_from_before_the_state_is_late() {
         1,
         &[
             "1.csv:2: this record is 1d older",
-            "go back to an earlier state",
+            "take the later runs back with `pasc history undo`",
         ],
     );
+    desk.must("history undo");
+    desk.must("run");
 }

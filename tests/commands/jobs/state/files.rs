@@ -180,10 +180,17 @@ fn digests_are_taken_again_after_a_change() {
     ));
     desk.pay("in/3.csv", "eve,1\nbob,2\nbob,2");
     desk.remove("in/1.csv");
+    desk.must("run");
+    assert_eq!(desk.rows(), 5);
+    desk.must("history verify");
+
+    desk.must("history undo");
+    desk.must("history forget 3");
     desk.changes_nothing("run", 1, &["unlearned-file", "in/1.csv"]);
     desk.write("in/old.csv.gz", gzip(PAYMENTS));
     desk.must("run");
     assert_eq!(desk.rows(), 5);
+    desk.must("history verify");
 }
 
 #[test]

@@ -201,6 +201,7 @@ fn keep_books(name: &str, seeds: std::ops::Range<u64>) {
         eprintln!("seed {seed}");
         let mut history = History::new(seed, name, &program);
         (0..7).for_each(|number| history.step(number));
+        history.desk.must("history verify");
     }
 }
 

@@ -10,9 +10,9 @@ fn only_the_first_run_starts_empty_and_only_if_asked() {
     desk.must("run");
     desk.remove("books.state");
     for line in ["run", "run --new-state", "run --dry-run"] {
-        desk.changes_nothing(line, 5, &["cp books.state.previous books.state"]);
+        desk.changes_nothing(line, 5, &["`pasc history rebuild` builds the state again"]);
     }
-    desk.remove("books.state.previous");
+    desk.remove_history();
     desk.changes_nothing("run", 5, &["add `--new-state`"]);
     desk.changes_nothing("run --new-state --dry-run", 0, &["dry run"]);
     desk.set(&format!("{}{OUTPUTS}", BOOKS.replace("state = ", "# ")));
@@ -31,19 +31,22 @@ fn a_state_of_another_job_kind_or_format_is_left_alone() {
     );
 
     let mut newer = desk.bytes("books.state");
-    newer[4] = 3;
+    newer[4] = 4;
     let end = 16 + u64::from_le_bytes(newer[8..16].try_into().unwrap()) as usize;
     let crc = crc32fast::hash(&newer[..end]);
     newer[end..end + 4].copy_from_slice(&crc.to_le_bytes());
     for (bytes, why) in [
         (&newer[..], "a newer version"),
-        (TOTALS.as_bytes(), "not the state of a job"),
+        (TOTALS.as_bytes(), "damaged"),
         (b"", "damaged"),
     ] {
         desk.write("books.state", bytes);
         desk.changes_nothing("run", 5, &[why]);
         desk.changes_nothing("run --new-state", 5, &["the state exists"]);
     }
+    desk.remove_history();
+    desk.write("books.state", TOTALS);
+    desk.changes_nothing("run", 5, &["not the state of a job"]);
 }
 
 #[test]
@@ -62,7 +65,7 @@ fn every_damaged_byte_and_every_cut_is_noticed() {
         }
     }
     desk.pay("in/2.csv", "bob,1");
-    desk.changes_nothing("run", 5, &["the state is damaged", "--new-state"]);
+    desk.changes_nothing("run", 5, &["the state is damaged", "pasc history rebuild"]);
     desk.changes_nothing("dump books.state", 5, &["the state is damaged"]);
 }
 
@@ -81,7 +84,7 @@ fn settings_that_contradict_a_state_are_refused_with_their_line() {
         ),
         (
             BOOKS.replace("books.state", "in/books.state"),
-            "pasc.toml:2: the state or",
+            "pasc.toml:2: the state is also an input",
         ),
         (
             format!("{BOOKS}[output.Total]\nfile = 'books.state'\nformat = 'csv'"),
@@ -124,7 +127,7 @@ fn tests_start_empty_and_questions_start_from_the_state() {
         "bob,3.00",
     );
     desk.must("run");
-    let ran = desk.changes_nothing("run --from books.state.previous --explain 2", 0, &[]);
+    let ran = desk.changes_nothing("history show 2 --explain 2", 0, &[]);
     assert_has(&ran.out, "rows: 3 -> 4");
 }
 
@@ -136,15 +139,21 @@ fn each_way_out_of_a_damaged_state_counts_every_row_once() {
     desk.must("run");
     let books = || (desk.rows(), desk.text("totals.csv"));
     let right = books();
-    for source in ["books.state.previous", "backup"] {
-        desk.write("books.state", "");
-        desk.changes_nothing("run", 5, &["cp books.state.previous books.state"]);
-        desk.copy(source, "books.state");
-        desk.must("run");
-        assert_eq!(books(), right, "{source}");
+    for (bytes, problem) in [
+        (Vec::new(), "is damaged"),
+        (desk.bytes("backup"), "an old copy"),
+    ] {
+        desk.write("books.state", bytes);
+        desk.changes_nothing("run", 5, &[problem, "pasc history rebuild"]);
+        desk.must("history rebuild");
+        assert_eq!(books(), right, "{problem}");
     }
-    desk.changes_nothing("run --new-state", 5, &["move it and its `.previous` away"]);
-    desk.remove("books.state.previous");
+    desk.changes_nothing(
+        "run --new-state",
+        5,
+        &["move the state and books.history away"],
+    );
+    desk.remove_history();
     desk.write("books.state", "");
     desk.changes_nothing("run", 5, &["move it away and run the job on all files"]);
     desk.remove("books.state");

@@ -94,15 +94,25 @@ fn a_changed_program_needs_a_migration_where_a_service_would() {
 
     desk.pay("in/4.csv", "bob,3");
     desk.write("main.pasc", SUMS);
-    let ran = desk.changes_nothing("run", 5, &["use a state from before that version"]);
+    let ran = desk.changes_nothing("run", 5, &["undo the runs of that version"]);
     assert!(!ran.err.contains("--force-rollback"));
+    desk.must("history undo");
+    desk.must("history undo");
+    desk.must("run");
+    assert_eq!(desk.rows(), 6);
 }
 
 /// `format-1.state` is that of [`Desk::books`]. Never write it again.
+fn first_format(name: &str) -> Desk {
+    let desk = Desk::books(name);
+    desk.write("books.state", include_bytes!("format-1.state"));
+    desk.remove_history();
+    desk
+}
+
 #[test]
 fn a_state_of_the_first_format_opens() {
-    let desk = Desk::books("first_format");
-    desk.write("books.state", include_bytes!("format-1.state"));
+    let desk = first_format("first_format");
     desk.pay("in/2.csv", "bob,1");
     assert_has(&desk.must("run").err, "skipped 1 file");
     assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.80\nbob,3.00\n");
@@ -110,7 +120,6 @@ fn a_state_of_the_first_format_opens() {
 
 #[test]
 fn a_state_of_the_first_format_learns_its_records() {
-    let first = include_bytes!("format-1.state");
     let (grown, saved) = (format!("{PAYMENTS}eve,1\n"), PAYMENTS.replace('\n', "\r\n"));
     let newest_first = PAYMENTS.replace("amount\n", "amount\neve,1\n");
     for (file, text, rows) in [
@@ -119,18 +128,16 @@ fn a_state_of_the_first_format_learns_its_records() {
         ("in/0.csv", &grown, 5),
         ("in/0.csv", &saved, 4),
     ] {
-        let desk = Desk::books("first_format_records");
+        let desk = first_format("first_format_records");
         desk.set(&format!("{BOOKS}overlap = 'skip'\n{OUTPUTS}"));
-        desk.write("books.state", first);
         desk.remove("in/1.csv");
         desk.write(file, text);
         desk.pay("in/2.csv", "bob,2\nbob,1");
         desk.must("run");
         assert_eq!(desk.rows(), rows, "{file}: {text}");
-        assert_eq!(desk.bytes("books.state.previous")[..8], first[..8]);
+        desk.must("history verify");
     }
-    let desk = Desk::books("first_format_gone");
-    desk.write("books.state", first);
+    let desk = first_format("first_format_gone");
     desk.pay("in/1.csv", "bob,1");
     desk.changes_nothing("run --allow changed-file", 1, &["has changed since run 1"]);
     desk.remove("in/1.csv");
@@ -145,12 +152,12 @@ fn a_state_of_the_first_format_learns_its_records() {
     desk.remove("in/1.csv");
     desk.pay("in/4.csv", "bob,2");
     desk.changes_nothing("run", 1, &["already counted"]);
+    desk.must("history verify");
 }
 
 #[test]
 fn a_table_does_not_silently_drop_what_the_first_format_has_kept() {
-    let desk = Desk::books("first_format_table");
-    desk.write("books.state", include_bytes!("format-1.state"));
+    let desk = first_format("first_format_table");
     desk.write(
         "main.pasc",
         format!("{SUMS}message Day {{ who: text }}\non Day {{}}\n"),
