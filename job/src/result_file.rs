@@ -139,7 +139,10 @@ impl ResultFile {
             )));
         }
         protect_inputs(&self.path)?;
-        if !holds_trace(&self.path) && (replaces || self.has_own_layout() == Some(true)) {
+        let is_own = !holds_trace(&self.path) && (replaces || self.has_own_layout() == Some(true));
+        // Looking at it does not make it an input.
+        pasc_traces::inputs::release(&self.path);
+        if is_own {
             return Ok(());
         }
         let fields = Vec::from_iter(self.fields.iter().map(String::as_str));

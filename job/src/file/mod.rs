@@ -34,6 +34,7 @@ const MAX_BYTES: usize = 1 << 20;
 pub struct JobFile {
     pub path: PathBuf,
     pub program: PathBuf,
+    program_line: usize,
     /// With its line.
     state: Option<(PathBuf, usize)>,
     keeps_history: Option<Duration>,
@@ -110,6 +111,14 @@ impl JobFile {
     }
 
     fn describe(&self, changes: &Changes) -> Result<Job, Failed> {
+        if let Err(error) = self.program.metadata() {
+            return Err(unreadable(
+                &self.path,
+                self.program_line,
+                &self.program,
+                &error,
+            ));
+        }
         let test = changes.test.map(|index| &self.tests[index]);
         let top = &self.entries[..];
         let of_test = test.map_or(&[][..], |test| &test.entries);

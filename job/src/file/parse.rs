@@ -73,7 +73,10 @@ impl Reader<'_> {
         for (key, value) in in_order(top) {
             match &**key.get_ref() {
                 "format" => {}
-                "program" => job.program = self.program(key, value)?,
+                "program" => {
+                    job.program = self.program(key, value)?;
+                    job.program_line = self.line(key);
+                }
                 "state" => job.state = Some((self.one_file(key, value)?, self.line(key))),
                 "keep-history" if !top.contains_key("state") => {
                     return Err(self.wrong(key, "only a job with a `state` has a history"));
@@ -145,14 +148,6 @@ impl Reader<'_> {
             .is_some_and(|extension| extension == "toml")
         {
             return Err(self.wrong(key, "`program` must name a program, such as `billing.pasc`"));
-        }
-        if let Err(error) = program.metadata() {
-            return Err(super::unreadable(
-                self.path,
-                self.line(key),
-                &program,
-                &error,
-            ));
         }
         Ok(program)
     }
