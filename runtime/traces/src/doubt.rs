@@ -78,7 +78,7 @@ causes! {
     /// Another record with the same key has counted.
     ChangedRecord = "changed-record", "keeps the first record, and leaves such later ones out";
     /// A file lacks a record that has counted under its name.
-    ChangedFile = "changed-file", "counts its new records, and takes none back, so a corrected record counts in both forms";
+    ChangedFile = "changed-file", "counts its new records, and takes none back, so a corrected record counts twice, in its old and its new form";
     /// The digests of a file's records are outdated, and the file is gone.
     UnlearnedFile = "unlearned-file", "forgets their records, so a file that overlaps with them would count them twice";
     /// A table has other columns than the earlier ones of its input.

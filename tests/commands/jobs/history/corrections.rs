@@ -96,6 +96,21 @@ fn a_removed_record_stays_known() {
 }
 
 #[test]
+fn a_record_with_a_known_key_is_corrected_in_its_first_file() {
+    for corrected in ["ann,1\nbob,4", "ann,1"] {
+        let desk = Desk::job("history_key", SUMS, &format!("{BOOKS}key = 'who'\n{OUTPUTS}"));
+        desk.make_folder("in");
+        desk.pay("in/1.csv", "ann,1\nbob,2");
+        desk.must("run --new-state");
+        desk.pay("in/2.csv", "bob,4\neve,8");
+        desk.changes_nothing("run", 1, &["correct or remove it in the earlier file"]);
+        desk.pay("in/1.csv", corrected);
+        desk.must("run --recount");
+        assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.00\nbob,4.00\neve,8.00\n");
+    }
+}
+
+#[test]
 fn a_numbered_result_is_listed_but_never_replaced() {
     let desk = Desk::books("numbered_recount");
     desk.set(&format!(
