@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 
 /// Further doubts with the same cause are only counted.
 const MAX_SHOWN: u64 = 10;
-const MAX_NAMED_FILES: usize = 3;
+pub(crate) const MAX_NAMED_FILES: usize = 3;
 
 /// The first doubt that is not allowed fails the run.
 #[derive(Clone, Default)]

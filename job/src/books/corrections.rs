@@ -16,6 +16,7 @@ use crate::state::history::copies::{Copies, Origin};
 use crate::state::history::{Run, RunInput, Timeline};
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::shown;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::sync::Arc;
 
@@ -46,7 +47,7 @@ impl Corrector<'_> {
         survey: &Survey,
         entries: &Stored,
     ) -> Result<(), Failed> {
-        for changed in &survey.changed {
+        for changed in survey.changed.iter().chain(self.receivers(survey)?) {
             let open = self
                 .plan
                 .reading
@@ -68,6 +69,45 @@ impl Corrector<'_> {
             }
         }
         Ok(())
+    }
+
+    /// The files to which the user has moved a record from a corrected file. They are corrections too, although they have only grown.
+    fn receivers<'s>(&self, survey: &'s Survey) -> Result<Vec<&'s Changed>, Failed> {
+        if survey.changed.is_empty() || survey.grown.is_empty() {
+            return Ok(Vec::new());
+        }
+        let (reading, whose) = (&self.plan.reading, self.plan.processes());
+        // How many more copies of each id a file has than its last version.
+        let gains = |file: &Changed| {
+            let mut gains = BTreeMap::<Vec<u8>, i64>::new();
+            let last = file.versions.last().map(|index| &survey.counted[*index]);
+            if let Some(last) = last.filter(|last| last.run >= self.timeline.first()) {
+                for (version, step) in [(Some(&last.version()), -1), (None, 1)] {
+                    for digest in reading.digests(file.source, &file.path, version, &whose)?.0 {
+                        *gains.entry(digest.id().to_vec()).or_default() += step;
+                    }
+                }
+            }
+            Ok::<_, Failed>(gains)
+        };
+        let mut lost = BTreeSet::new();
+        for file in &survey.changed {
+            lost.extend(
+                gains(file)?
+                    .into_iter()
+                    .filter_map(|(id, gain)| (gain < 0).then_some(id)),
+            );
+        }
+        let mut receivers = Vec::new();
+        for file in &survey.grown {
+            if gains(file)?
+                .iter()
+                .any(|(id, gain)| *gain > 0 && lost.contains(id))
+            {
+                receivers.push(file);
+            }
+        }
+        Ok(receivers)
     }
 
     fn too_old(&self, changed: &Changed, run: u64) -> Failed {
@@ -173,7 +213,7 @@ impl Corrector<'_> {
             }
             if !input.is_table() && !is_only_run {
                 return Err(Failed::usage(format!(
-                    "the files of `{}` count only once, so `--in-run` must name one run",
+                    "`{}` is not a table, so `--in-run` must name one run",
                     input.name
                 )));
             }

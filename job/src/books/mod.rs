@@ -89,6 +89,20 @@ impl Books {
         twice_with_files(DAMAGED.0, |side| histories[side].timeline(after[side]))
     }
 
+    /// Fails if an earlier timeline needs copies that were deleted on purpose.
+    fn require_copies(&self, earlier: &Timeline) -> Result<(), Failed> {
+        let history = self.history();
+        let present = history.timeline(None)?;
+        let is_whole = || earlier.copies().iter().all(|it| history.copies.has(it));
+        if present.start.runs <= earlier.start.runs || is_whole() {
+            return Ok(());
+        }
+        Err(Failed::usage(format!(
+            "that needs runs that the history has forgotten; it keeps {}",
+            present.kept()
+        )))
+    }
+
     /// Each side's next entry. `make` gets the side, and the entry as far as it follows from the history.
     fn entries(
         &self,

@@ -66,11 +66,12 @@ fn repair(places: &[Places; 2]) -> Result<(), Failed> {
     let others = results
         .outdated
         .into_iter()
+        .chain(results.missing)
         .chain(results.foreign.into_iter().map(|(file, _)| file));
     if let Some(names) = some_of(&Vec::from_iter(others)) {
         let show = places[0].history_command("show N --to FOLDER");
         say(format!(
-            "note: these results are not those of the kept runs: {names}; {show} writes the results of a run"
+            "note: these results are missing, or are not those of the kept runs: {names}; {show} writes the results of a run"
         ));
     }
     note_success();
@@ -168,17 +169,7 @@ fn go_back(places: &[Places; 2], entry: [Option<u64>; 2]) -> Result<(), Failed> 
     let books = Books::lock(places)?;
     books.require_entry()?;
     let (present, earlier) = (books.timelines([None; 2])?, books.timelines(entry)?);
-    if present[0].start.runs > earlier[0].start.runs
-        && !earlier[0]
-            .copies()
-            .iter()
-            .all(|it| books.history().copies.has(it))
-    {
-        return Err(Failed::usage(format!(
-            "that entry needs runs that the history has forgotten; it keeps {}",
-            present[0].kept()
-        )));
-    }
+    books.require_copies(&earlier[0])?;
     let mut replayer = Replayer::at_start(&books.histories, &earlier)?;
     let last = replayer.reproduce_all(&earlier, 0..earlier[0].runs.len())?;
     let saved = replayer.saved;

@@ -72,7 +72,7 @@ pub fn recount(
         replayer.reproduce_all(&old, first..old[0].runs.len())?;
         replayer.saved = before;
     }
-    let last = count_again(&mut replayer, &mut new, first, hooks, wishes[0])?;
+    let last = count_again(&mut replayer, &mut new, first, hooks, (jobs[0], wishes[0]))?;
     pause::for_injector();
     let saved = replayer.saved;
     if saved.headers[1].runs != old[1].last() {
@@ -127,10 +127,7 @@ fn correct(
     wishes: [&Wishes; 2],
 ) -> Result<[Corrected; 2], Failed> {
     let mut surveys = None;
-    if wishes
-        .iter()
-        .all(|it| it.extent == Extent::Corrected && it.runs.is_none())
-    {
+    if wishes.iter().all(|it| it.runs.is_none()) {
         // A pipe is left to the run that follows.
         for source in plans.iter_mut().flat_map(|plan| &mut plan.reading.sources) {
             source.files.retain(|path| !is_pipe(path));
@@ -205,6 +202,9 @@ impl Corrector<'_> {
         for index in first.unwrap_or(self.runs.len())..self.runs.len() {
             self.add_options(index, wishes)?;
         }
+        if first.is_some() {
+            self.use_todays_result_names();
+        }
         Ok(first)
     }
 }
@@ -239,7 +239,7 @@ fn count_again(
     new: &mut [Timeline; 2],
     first: usize,
     hooks: &Hooks,
-    wishes: &Wishes,
+    (job, wishes): (&Job, &Wishes),
 ) -> Result<Replayed, Failed> {
     let mut last = None;
     for index in first..new[0].runs.len() {
@@ -258,7 +258,7 @@ fn count_again(
         let replayed = replayed.or_else(|mut failed| {
             replayer.check_copies(runs[0])?;
             if failed.code != Code::Trap {
-                let advice = if wishes.uses_todays_settings {
+                let advice = if wishes.uses_todays_settings || runs[0].has_settings_of(job) {
                     ""
                 } else {
                     "; to read it with the job file's present settings, add `--todays-settings`"

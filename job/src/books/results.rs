@@ -14,10 +14,11 @@ use std::fs::File;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 
-/// How the result files that exist compare with the runs that have last written them.
+/// How the result files compare with the runs that have last written them.
 #[derive(Default, PartialEq)]
 pub(super) struct Findings {
     pub(super) right: Vec<String>,
+    pub(super) missing: Vec<String>,
     /// They are from a run that was taken back, recounted or interrupted.
     pub(super) outdated: Vec<String>,
     /// No run has written them. Each comes with the run that it should be from.
@@ -62,7 +63,8 @@ pub(super) fn compare_files(history: &History, timeline: &Timeline) -> Result<Fi
         let path = path_of(history, result);
         let name = path.display().to_string();
         match digest_on_disk(&path)? {
-            None => {}
+            None if path.exists() => {}
+            None => findings.missing.push(name),
             Some(found) if found == result.sha256 => findings.right.push(name),
             Some(found) if written.contains(&(result.file.clone(), found.clone())) => {
                 findings.outdated.push(name)

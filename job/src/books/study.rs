@@ -31,6 +31,7 @@ pub fn ask(
         .iter()
         .rposition(|run| question.is_about(run))
         .map_or(0, |last| last + 1);
+    books.require_copies(&timelines[0])?;
     let mut replayer = Replayer::at_start(&books.histories, timelines)?;
     for index in 0..end {
         let runs = run_at(timelines, index)?;
@@ -57,6 +58,7 @@ pub fn export(
     index: usize,
     folders: [&Path; 2],
 ) -> Result<Vec<PathBuf>, Failed> {
+    books.require_copies(&timelines[0])?;
     let mut replayer = Replayer::at_start(&books.histories, timelines)?;
     let outcome = replayer
         .reproduce_all(timelines, 0..index + 1)?

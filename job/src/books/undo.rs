@@ -101,9 +101,12 @@ fn report(history: &History, timeline: &Timeline, later_files: Vec<String>) -> S
     let mut report = format!("took back run {}", timeline.last());
     if !files.is_empty() {
         report += &format!(
-            ", which counted {}\n   = the next run needs that again; correct it first, or remove it and add `--allow missing-file`",
+            ", which counted {}\n   = the next run counts these records again; correct them first, or remove their file and add `--allow missing-file`",
             files.join(", ")
         );
+    }
+    if timeline.missing.iter().flatten().next().is_some() {
+        report += "\n   = all runs that were taken back become one, with today's tables and parameters; a recount would keep those of each day";
     }
     let Some(run) = run else {
         return report + "\n   = its results are out of date until the next run";
@@ -127,18 +130,19 @@ fn report(history: &History, timeline: &Timeline, later_files: Vec<String>) -> S
             report += &format!("\n   = {advice}: {}", names.join(", "));
         }
     }
-    if history
-        .last
-        .as_ref()
-        .is_some_and(|entry| entry.action == Action::Recount)
-    {
-        let before = history.last.as_ref().map_or(0, |entry| entry.number - 1);
-        let rebuild = history
-            .places
-            .history_command(&format!("rebuild --entry {before}"));
-        report += &format!(
-            "\n   = the last recount still applies; to take back only that, use {rebuild}"
-        );
+    if let Some(last) = &history.last {
+        let back_to = |entry| {
+            history
+                .places
+                .history_command(&format!("rebuild --entry {entry}"))
+        };
+        report += &format!("\n   = {} restores the run", back_to(last.number));
+        if last.action == Action::Recount {
+            report += &format!(
+                "; {} also takes back the last recount",
+                back_to(last.number - 1)
+            );
+        }
     }
     report
 }

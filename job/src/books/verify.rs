@@ -4,7 +4,7 @@ use super::replayer::{Replayer, check_copies, run_at};
 use super::results::compare_files;
 use super::{Books, confirmed};
 use crate::code_check;
-use crate::doubts::some_of;
+use crate::doubts::MAX_NAMED_FILES;
 use crate::state::Places;
 use crate::state::format::Header;
 use crate::state::history::{DAMAGED, History, Timeline};
@@ -140,10 +140,11 @@ fn verdict(
         runs => format!("the kept state after run {runs}"),
     };
     let state = history.places.state.display();
-    let mut lines = vec![format!(
-        "replayed {} from {start}: {state} matches",
-        timeline.kept()
-    )];
+    let mut lines = vec![if timeline.runs.is_empty() {
+        format!("there are no runs to replay: {state} matches {start}")
+    } else {
+        format!("replayed {} from {start}: {state} matches", timeline.kept())
+    }];
     let folder = history.places.folder();
     let unconfirmed = Vec::from_iter(
         unconfirmed
@@ -154,6 +155,10 @@ fn verdict(
     let groups = [
         (&results.right, "results that match"),
         (
+            &results.missing,
+            "results that are missing, and so were not checked",
+        ),
+        (
             &results.outdated,
             "results that are out of date since an undo, a recount or an interruption",
         ),
@@ -163,7 +168,17 @@ fn verdict(
         ),
     ];
     for (files, title) in groups {
-        lines.extend(some_of(files).map(|names| format!("{title}: {names}")));
+        lines.extend(counted(files).map(|names| format!("{title}: {names}")));
     }
     Ok(lines)
+}
+
+/// A range of names would seem to include the files of other groups.
+fn counted(files: &[String]) -> Option<String> {
+    let (named, others) = files.split_at(files.len().min(MAX_NAMED_FILES));
+    match others.len() {
+        _ if files.is_empty() => None,
+        0 => Some(named.join(", ")),
+        others => Some(format!("{}, and {others} more", named.join(", "))),
+    }
 }

@@ -111,6 +111,7 @@ impl Corrector<'_> {
                 )));
             }
         }
+        let last = self.timeline.last();
         for run in &mut self.runs {
             let has = |name: &String| run.inputs.iter().any(|own| own.name == *name);
             if let Some(table) = today
@@ -120,7 +121,7 @@ impl Corrector<'_> {
             {
                 let (number, name) = (run.number, &table.name);
                 return Err(Failed::usage(format!(
-                    "run {number} has no table `{name}`; give it one with `--in-run {number}-LAST --input {name}=FILE`"
+                    "run {number} has no table `{name}`; give the runs one with `--in-run {number}-{last} --input {name}=FILE`"
                 )));
             }
             run.program.clone_from(&today.program);
@@ -173,6 +174,25 @@ impl Corrector<'_> {
             *args = new;
         })?;
         use_todays_results(run, self.job)
+    }
+
+    /// A recount writes the results of the last run, so they go where the job file now has them.
+    pub(super) fn use_todays_result_names(&mut self) {
+        let Some(run) = self.runs.last_mut() else {
+            return;
+        };
+        for output in &self.job.outputs {
+            let today = RunResult::of(output, self.job, run.number);
+            let own = run
+                .results
+                .iter_mut()
+                .find(|it| it.message == today.message);
+            if let Some(own) =
+                own.filter(|it| it.declared != today.declared && !today.is_numbered())
+            {
+                *own = today;
+            }
+        }
     }
 
     /// Applies `--allow`, `--limit` and `--count` to a run that is counted again.

@@ -141,8 +141,15 @@ pub(super) fn outdated_results(job: &Job, state: &Carried) -> Option<Doubt> {
             options += &format!(" --param {}", quoted(&format!("{name}={value}")));
         }
     }
+    let mut range = String::new();
     if !options.is_empty() {
         options.insert_str(0, &format!(" --in-run {run}"));
+        if run > 1 {
+            range = format!(
+                "; if earlier runs had the mistake too, give a range such as `--in-run {}-{run}`",
+                run - 1
+            );
+        }
     }
     changed.extend(has_new_program.then(|| "the program".to_owned()));
     let extent = if has_new_program { "=all" } else { "" };
@@ -151,11 +158,14 @@ pub(super) fn outdated_results(job: &Job, state: &Carried) -> Option<Doubt> {
         .as_ref()?
         .places
         .command(&format!("run --recount{extent}{options}"));
-    let verb = if changed.len() == 1 { "has" } else { "have" };
+    let last = changed.pop()?;
+    let subject = match changed.join(", ") {
+        others if others.is_empty() => format!("{last} has"),
+        others => format!("{others} and {last} have"),
+    };
     let text = format!(
-        "there is nothing new to count, but {} {verb} changed since run {run}, so its results may be out of date\n   \
-         = if that corrects a mistake, use {recount}",
-        changed.join(" and ")
+        "there is nothing new to count, but {subject} changed since run {run}, so its results may be out of date\n   \
+         = if that corrects a mistake, use {recount}{range}"
     );
-    (!changed.is_empty()).then(|| Doubt::new(Cause::OutdatedResult, text))
+    Some(Doubt::new(Cause::OutdatedResult, text))
 }

@@ -37,13 +37,15 @@ pub(crate) struct Survey {
     pub(super) seen: Vec<Seen>,
     pub(super) shapes: Shapes,
     pub(crate) changed: Vec<Changed>,
+    /// The files that have only gained records.
+    pub(crate) grown: Vec<Changed>,
     pub(super) doubts: Vec<Doubt>,
     pub(super) notes: Vec<String>,
     pub(super) has_news: bool,
     pub(super) empty_files: Vec<(String, SystemTime)>,
 }
 
-/// A file that no longer has the records that it had under its name.
+/// A file that has other records than it had under its name.
 #[derive(PartialEq)]
 pub(crate) struct Changed {
     pub(crate) source: usize,
@@ -137,20 +139,22 @@ impl Survey {
 
     /// Whether a file certainly has no new record.
     fn is_known(&mut self, file: &Found, known: &Counted) -> Result<bool, Failed> {
+        let changed = |versions| Changed {
+            source: file.source,
+            path: file.path.clone(),
+            kept: file.kept.clone(),
+            versions,
+        };
         match known.compare(file)? {
-            Comparison::Known => Ok(true),
-            Comparison::New => Ok(false),
+            Comparison::Known => return Ok(true),
+            Comparison::New => {}
+            Comparison::Grown(versions) => self.grown.push(changed(versions)),
             Comparison::Changed(versions, doubt) => {
                 self.doubts.push(doubt);
-                self.changed.push(Changed {
-                    source: file.source,
-                    path: file.path.clone(),
-                    kept: file.kept.clone(),
-                    versions,
-                });
-                Ok(false)
+                self.changed.push(changed(versions));
             }
         }
+        Ok(false)
     }
 
     fn is_news(&mut self, file: &Found, plan: &Plan, header: &Header) -> Result<bool, Failed> {

@@ -20,6 +20,8 @@ pub(super) enum Comparison {
     Known,
     /// The ledger decides about its records.
     New,
+    /// The same, for a file that continues these versions of itself.
+    Grown(Vec<usize>),
     /// It does not continue these versions of itself.
     Changed(Vec<usize>, Doubt),
 }
@@ -120,11 +122,9 @@ impl<'a> Counted<'a> {
         };
         let (name, run) = (shown(&file.path, "stdin"), last.run);
         let way = if self.copies.has(&last.sha256) {
-            "add `--recount`".to_owned()
+            "add `--recount`"
         } else {
-            format!(
-                "first go back to a state from before run {run}, which is older than the history"
-            )
+            "put it back as it was, and book the difference in a new file, because the history does not have that run"
         };
         let text = format!(
             "{name} has changed since run {run} counted it\n   \
@@ -167,7 +167,7 @@ impl<'a> Counted<'a> {
         Ok(if (now.rows, now.sum) == (learned.rows, learned.sum) {
             Comparison::Known
         } else {
-            Comparison::New
+            Comparison::Grown(versions)
         })
     }
 

@@ -85,6 +85,12 @@ impl Carried {
         self.history.as_ref()?.copies.program(sha256).ok()
     }
 
+    /// The command that gives all runs the present program, unless this is a replay.
+    pub fn recount_command(&self) -> Option<String> {
+        let history = self.history.as_ref().filter(|it| it.last.is_some())?;
+        Some(history.places.command("run --recount=all"))
+    }
+
     /// The number of the run, if it is a replay.
     pub fn replayed_run(&self) -> Option<u64> {
         self.history.is_none().then_some(self.run.number)

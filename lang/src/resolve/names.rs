@@ -383,7 +383,7 @@ impl<'a> Names<'a> {
         let import = pasc_stdlib::module_of_type(&name.text).map(Hint::import);
         let declared = self.record_names().filter(|name| !name.contains('.'));
         let near = self.near(name, others.iter().copied().chain(declared));
-        near.or(import)
+        import.or(near)
     }
 
     /// Names of all records, messages and enums.

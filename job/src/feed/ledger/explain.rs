@@ -154,10 +154,13 @@ impl Ledger<'_> {
         );
         let records = count_grouped(self.skipped_records(), "known record");
         let mut note = format!("note: skipped {records} in {}", some_of(&names)?);
-        if self.retracted > 0 {
+        if let Some(first) = self.retracted.first() {
             note += &format!(
-                "; a recount has corrected or removed {} of them",
-                self.retracted
+                "; a recount has corrected or removed {} of them, first {}\n   \
+                 = if all records of that file must count, take this run back with `pasc history undo`, and add {}",
+                self.retracted.len(),
+                self.place(*first),
+                self.count_option(first.file as usize)
             );
         }
         Some(note.into())

@@ -62,8 +62,8 @@ pub(crate) struct Ledger<'a> {
     waiting: Vec<(usize, Present<'a>)>,
     /// The files that had known records, and how many.
     skipped: Vec<(usize, u64)>,
-    /// How many of those a recount has removed.
-    retracted: u64,
+    /// Those of them that a recount has removed.
+    retracted: Vec<Earlier>,
 }
 
 /// A file while it is read.
@@ -100,7 +100,7 @@ impl<'a> Ledger<'a> {
             own: 0,
             waiting: Vec::new(),
             skipped: Vec::new(),
-            retracted: 0,
+            retracted: Vec::new(),
         }
     }
 
@@ -230,7 +230,7 @@ impl<'a> Ledger<'a> {
         } else if present.counts_all || self.entries.with_id(digest).next().is_none() {
             Verdict::Count
         } else {
-            match self.compare(digest) {
+            match self.compare(digest, line) {
                 Verdict::Known(_) | Verdict::Changed(_) if is_malformed => Verdict::Count,
                 verdict => verdict,
             }
@@ -251,7 +251,7 @@ impl<'a> Ledger<'a> {
     }
 
     #[inline(never)]
-    fn compare(&mut self, digest: Digest) -> Verdict {
+    fn compare(&mut self, digest: Digest, line: u64) -> Verdict {
         let Some(mut present) = self.present.take() else {
             return Verdict::Count;
         };
@@ -293,8 +293,12 @@ impl<'a> Ledger<'a> {
         if copies.is_empty() {
             copies.shrink_to_fit();
         }
-        if let (Verdict::Skip, Some((_, at))) = (&verdict, copy) {
-            self.retracted += u64::from(is_retracted(at));
+        if matches!((&verdict, copy), (Verdict::Skip, Some((_, at))) if is_retracted(at)) {
+            let line = line.try_into().unwrap_or(0);
+            self.retracted.push(Earlier {
+                file: own as u32,
+                line,
+            });
         }
         self.present = Some(present);
         verdict

@@ -8,7 +8,8 @@ use pasc_traces::doubt::Doubt;
 use pasc_traces::{Problem, Whose};
 
 impl Ledger<'_> {
-    /// Adds the versions that a file replaces, once it has ended. It is a doubt if a record that it has lost still counts.
+    /// Adds the versions that a file replaces, once it has ended. It is a doubt if a record that it has lost still counts from a
+    /// file that nobody has corrected.
     #[cold]
     pub(crate) fn retract(
         &mut self,
@@ -43,7 +44,7 @@ impl Ledger<'_> {
                 let known = self.known_copies(digest, [source, file], own);
                 let mut counting =
                     (known.iter()).filter(|at| !self.files[at.file as usize].is_retracted);
-                if let Some(earlier) = counting.nth(left) {
+                if let Some(earlier) = counting.nth(left).filter(|at| !self.is_corrected(at)) {
                     doubt = doubt.or_else(|| Some(self.still_counts(own, *earlier)));
                 }
                 for _ in known.len()..count {
@@ -53,6 +54,13 @@ impl Ledger<'_> {
             }
         }
         Ok(doubt)
+    }
+
+    fn is_corrected(&self, at: &Earlier) -> bool {
+        let place = &self.files[at.file as usize].place;
+        self.files
+            .iter()
+            .any(|file| file.is_retracted && file.place == *place)
     }
 
     /// The entries that would keep a record of the replaced version `own` from counting.

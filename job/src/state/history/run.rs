@@ -161,6 +161,19 @@ impl Run {
         Ok(job)
     }
 
+    /// Whether a job reads and prints in the same way, apart from parameters and allowed doubts.
+    pub(crate) fn has_settings_of(&self, job: &Job) -> bool {
+        let essence = |run: &Run| {
+            let inputs = run.inputs.iter().flat_map(|input| &input.settings);
+            let results = run.results.iter().flat_map(|result| &result.settings);
+            let words = run.settings.iter().chain(inputs).chain(results);
+            let is_kept =
+                |word: &&String| !["param", "allow", "count"].contains(&words::name_of(word));
+            Vec::from_iter(words.filter(is_kept).cloned())
+        };
+        essence(self) == essence(&Run::of(job, 0))
+    }
+
     /// The SHA-256 of each copy that a replay needs.
     pub(crate) fn copies(&self) -> impl Iterator<Item = &String> {
         let versions = self.all_files().flat_map(KeptFile::versions);

@@ -105,7 +105,7 @@ impl Timeline {
 
 pub(crate) fn runs_text(first: u64, last: u64) -> String {
     match last.checked_sub(first) {
-        None => "no run".to_owned(),
+        None => "no runs".to_owned(),
         Some(0) => format!("run {first}"),
         Some(_) => format!("runs {first} to {last}"),
     }

@@ -98,7 +98,11 @@ fn a_removed_record_stays_known() {
 #[test]
 fn a_record_with_a_known_key_is_corrected_in_its_first_file() {
     for corrected in ["ann,1\nbob,4", "ann,1"] {
-        let desk = Desk::job("history_key", SUMS, &format!("{BOOKS}key = 'who'\n{OUTPUTS}"));
+        let desk = Desk::job(
+            "history_key",
+            SUMS,
+            &format!("{BOOKS}key = 'who'\n{OUTPUTS}"),
+        );
         desk.make_folder("in");
         desk.pay("in/1.csv", "ann,1\nbob,2");
         desk.must("run --new-state");
@@ -106,8 +110,62 @@ fn a_record_with_a_known_key_is_corrected_in_its_first_file() {
         desk.changes_nothing("run", 1, &["correct or remove it in the earlier file"]);
         desk.pay("in/1.csv", corrected);
         desk.must("run --recount");
-        assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.00\nbob,4.00\neve,8.00\n");
+        assert_eq!(
+            desk.text("totals.csv"),
+            "who,amount\nann,1.00\nbob,4.00\neve,8.00\n"
+        );
     }
+}
+
+#[test]
+fn a_record_can_move_to_an_earlier_or_a_later_file() {
+    for key in ["", "key = 'id'\n"] {
+        for (first, second, cents) in [
+            ("1,tea,1\n2,tea,10\n", "", 311),
+            ("", "2,tea,10\n1,tea,1\n", 322),
+        ] {
+            let desk = Desk::shop("moved");
+            desk.set(&format!("{SHOP_JOB}{key}"));
+            desk.write("in/1.csv", format!("id,item,count\n{first}"));
+            desk.write("in/2.csv", format!("id,item,count\n{second}"));
+            desk.must("run --recount");
+            desk.assert_books(cents);
+            desk.changes_nothing("run", 1, &["nothing new"]);
+        }
+    }
+}
+
+#[test]
+fn a_new_program_also_gets_the_corrected_and_the_new_files() {
+    let desk = Desk::shop("all");
+    desk.write(
+        "main.pasc",
+        SHOP.replace("factor: int = 1", "factor: int = 2"),
+    );
+    desk.order(2, 20);
+    desk.order(4, 1000);
+    desk.must("run --recount=all");
+    desk.assert_books(6682);
+
+    desk.set(&format!("{SHOP_JOB}[param]\nfee = 1\n"));
+    assert_has(
+        &desk.must("run --recount=all").err,
+        "--in-run 4 --param fee=1",
+    );
+}
+
+#[test]
+fn a_recount_writes_a_result_under_its_present_name() {
+    let desk = Desk::shop("renamed");
+    desk.set(&SHOP_JOB.replace("totals.csv", "sums.csv"));
+    desk.order(2, 20);
+    desk.must("run --recount");
+    assert_has(&desk.text("sums.csv"), "3,341");
+    desk.remove("sums.csv");
+    assert_has(
+        &desk.must("history verify").out,
+        "missing, and so were not checked: sums.csv",
+    );
 }
 
 #[test]

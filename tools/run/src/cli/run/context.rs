@@ -13,6 +13,7 @@ use pasc_console::review::Review;
 use pasc_job::machine::Subject;
 use pasc_job::plan::Delivery;
 use pasc_job::resume::Start;
+use pasc_traces::doubt::Cause;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
 use std::cell::RefCell;
@@ -122,6 +123,10 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
     }
     let start = plan::resume(both, &mut plans, context.node)?;
     if context.is_sequel && !start.saves_state() && plans[1].delivery != Delivery::Commit {
+        let doubts = plans[0].reading.doubts.iter();
+        for doubt in doubts.filter(|doubt| doubt.cause == Cause::OutdatedResult) {
+            say(format!("note: {}", doubt.text.plain()));
+        }
         pasc_job::world::note_success();
         return Ok(Code::Done);
     }

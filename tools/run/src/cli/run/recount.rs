@@ -21,11 +21,11 @@ const HEADING: &str = "Recount options";
 
 #[derive(Args, Clone, Default, PartialEq)]
 pub(super) struct RecountArgs {
-    /// Count the kept runs of a job again with its corrected files, and then any new files; `--recount=all` uses today's program instead
+    /// Count the kept runs of a job again with its corrected files, and then any new files; `--recount=all` also uses today's program
     #[arg(long, value_enum, value_name = "RUNS", num_args = 0..=1, require_equals = true, default_missing_value = "corrected", help_heading = HEADING)]
     #[arg(conflicts_with_all = ["new_state", "from", "expect", "explain", "changes"])]
     recount: Option<Extent>,
-    /// With `--recount`: give this run, or these runs, the files of `--input` and the values of `--param`
+    /// With `--recount`: give this run, or these runs, the files of `--input` and the values of `--param`, and look at no other file
     #[arg(long, value_name = "N[-M]", value_parser = runs, requires = "recount", help_heading = HEADING)]
     in_run: Option<RangeInclusive<u64>>,
     /// With `--recount`: read the runs with the job file's present settings, instead of their own
@@ -48,7 +48,7 @@ impl RecountArgs {
 
     /// Whether it compares the job's present files with the kept ones, and then counts those that are new.
     pub(super) fn looks_at_inputs(&self) -> bool {
-        self.recount == Some(Extent::Corrected) && self.in_run.is_none()
+        self.recount.is_some() && self.in_run.is_none()
     }
 }
 
@@ -124,11 +124,6 @@ fn wishes(request: &Request) -> Result<Wishes, Failed> {
     if in_run.is_some() && !has_files && !has_params && !todays_settings {
         return Err(Failed::usage(
             "say what `--in-run` is to correct, with `--input NAME=FILE`, `--param NAME=VALUE` or `--todays-settings`",
-        ));
-    }
-    if in_run.is_none() && has_files && !args.recount.looks_at_inputs() {
-        return Err(Failed::usage(
-            "each run keeps its own files; name the run that is to get these with `--in-run`",
         ));
     }
     Ok(Wishes {

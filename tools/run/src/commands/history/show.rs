@@ -46,7 +46,7 @@ fn listing(history: &History, timeline: &Timeline) -> Result<String, Failed> {
                     .iter()
                     .any(|it| (it.number, &it.time) == (run.number, &run.time));
                 if is_kept {
-                    " (counted again since)"
+                    " (recounted)"
                 } else {
                     " (replaced)"
                 }
