@@ -62,8 +62,8 @@ def daily(parent: Path) -> Path:
     draw = random.Random(1)
 
     def export(name: str, rows: int) -> None:
-        lines = [f"a{draw.randrange(500)},{draw.randrange(-9999, 9999) / 100:.2f}\n" for _ in range(rows)]
-        (folder / "exports" / name).write_text("Account,Amount\n" + "".join(lines))
+        lines = [f"{name[:10]},a{draw.randrange(500)},{draw.randrange(-9999, 9999) / 100:.2f}\n" for _ in range(rows)]
+        (folder / "exports" / name).write_text("Booked,Account,Amount\n" + "".join(lines))
 
     export("2030-01-04.csv", 2000)
     pasc(folder, "run", "--new-state")
@@ -89,10 +89,10 @@ def history(parent: Path) -> Path:
     """Three runs, of which the second has a file that was corrected afterwards."""
     folder = daily(parent)
     pasc(folder, "run")
-    (folder / "exports/2030-01-06.csv").write_text("Account,Amount\nshop,1.00\n")
+    (folder / "exports/2030-01-06.csv").write_text("Booked,Account,Amount\n2030-01-06,shop,1.00\n")
     pasc(folder, "run")
     export = folder / "exports/2030-01-05.csv"
-    export.write_text("".join(export.read_text().splitlines(keepends=True)[:-1]) + "shop,2.00\n")
+    export.write_text("".join(export.read_text().splitlines(keepends=True)[:-1]) + "2030-01-05,shop,2.00\n")
     return folder
 
 

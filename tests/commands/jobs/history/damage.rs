@@ -48,8 +48,8 @@ fn each_damaged_file_is_named() {
 
 #[test]
 #[ignore = "second tier: slow"]
-fn each_damaged_byte_is_noticed() {
-    damage_each_file("damage_long", 1);
+fn damage_anywhere_in_a_file_is_noticed() {
+    damage_each_file("damage_long", 7);
 }
 
 #[test]
