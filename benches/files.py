@@ -1,131 +1,173 @@
 #!/usr/bin/env python3
-"""Compares the processor time of hardened `pasc run --as` with that of Python, mawk, Miller, jq and DuckDB, on four typical jobs.
+"""Compares the processor time of hardened jobs with that of unprotected Python and DuckDB, for each feature and in two sizes.
 
-Each job is a folder of `files/` with one script for each tool that fits it. All read the file `input`, and must print the same rows of
-CSV, in any order. Needs `mawk`, `mlr`, `jq` and GNU `time` on the path, and the Python module `duckdb`. Times include each tool's start."""
+The programs are in `files/`, with their twins in `files/peers.py` and `files/peers.sql`. All must print the same rows. pasc's time includes
+its start and the compiler; the peers' clocks start after their imports. Needs the Python module `duckdb`."""
 
+import csv
+import gzip
 import json
+import os
 import random
+import shutil
 import statistics
 import subprocess
 import sys
-from collections.abc import Callable, Iterator
-from decimal import Decimal
+from collections.abc import Iterator
+from datetime import UTC, datetime, timedelta
+from decimal import Decimal, InvalidOperation
 from pathlib import Path
 from typing import NamedTuple
 
 from harness import PASC, ROOT, argument_parser, heading, isolate, new_directory, row, verdict
 
-DUCKDB = """import duckdb, sys
-database = duckdb.connect(config={"threads": 1})
-database.execute("set enable_progress_bar = false")
-database.execute(f"copy ({open(sys.argv[1]).read()}) to '/dev/stdout' (format csv, use_tmp_file false)")"""
-# The name of each tool's script, and the command that runs such a script.
-TOOLS: dict[str, tuple[str, Callable[[str], list[str]]]] = {
-    "pasc": ("job.pasc", lambda script: [PASC, "run", script, "--trace=input", "--as=Row", "--output=csv"]),
-    "Python": ("job.py", lambda script: [sys.executable, "-S", script]),
-    "mawk": ("job.awk", lambda script: ["mawk", "-f", script, "input"]),
-    "Miller": ("job.mlr", lambda script: ["mlr", "-s", script, "input"]),
-    "jq": ("job.jq", lambda script: ["jq", "-nrf", script, "input"]),
-    "DuckDB": ("job.sql", lambda script: [sys.executable, "-c", DUCKDB, script]),
-}
+PEERS = ["Python", "DuckDB"]
+START = datetime(2030, 1, 1, tzinfo=UTC)
+WORDS = ["Order", "refund", "Café", "card", "Zürich", "late", "gift", "INVOICE", "station", "shipping", "to", "for", "größer", "of"]
 
 
-class Run(NamedTuple):
-    seconds: float
-    megabytes: float
+class Job(NamedTuple):
+    title: str
+    program: str
+    file: str = "sales.csv"
+    # The lines at the top of the job file, and those of its input.
+    settings: str = ""
+    input_settings: str = ""
+    is_ordered: bool = False
 
 
-def day(number: int) -> str:
-    return f"2030-{number // 28_000 % 12 + 1:02}-{number // 1000 % 28 + 1:02}"
+JOBS = [
+    Job("add up by group", "totals"),
+    Job("the same from gzip", "totals", "sales.csv.gz"),
+    Job("the same from JSON", "totals", "events.jsonl"),
+    Job("the same in the order of time", "totals", input_settings='time-field = "at"\norder = "time"'),
+    Job("the same with a state and a history", "totals", settings='state = "books.state"'),
+    Job("add up an access log", "requests", "access.log", input_settings='layout = "access-log"'),
+    Job("nested JSON", "bills", "events.jsonl"),
+    Job("filter rows", "filter"),
+    Job("add up for many keys", "customers"),
+    Job("find repeated keys", "repeats"),
+    Job("sort by a pair", "ranking", is_ordered=True),
+    Job("an ordered map of pairs", "ordered", is_ordered=True),
+    Job("medians", "medians"),
+    Job("a timer for each key", "visits", settings='advance = "1h"', input_settings='time-field = "at"'),
+    Job("print running balances", "balances"),
+    Job("round decimals", "taxes"),
+    Job("local dates", "local_days"),
+    Job("date arithmetic", "due_dates"),
+    Job("parse dates", "parsed_dates"),
+    Job("count words", "words"),
+    Job("cut by characters", "characters"),
+    Job("split a cell", "tags"),
+    Job("regular expressions", "patterns"),
+    Job("format texts", "labels"),
+    Job("SHA-256", "hashes"),
+]
 
 
-def totals() -> Iterator[str]:
-    yield "id,region,cents,at,payee,kind,currency,reference,settled\n"
-    for number in range(sys.maxsize):
-        payee = '"Café, station"' if number % 10 == 0 else f"Shop {number % 997}"
-        sale = f"region-{random.randrange(50)},{random.randrange(100_000)}"
-        yield f"{number},{sale},{day(number)}T08:00:00Z,{payee},card payment,EUR,REF-{number:012},true\n"
-
-
-def events() -> Iterator[str]:
-    for number in range(sys.maxsize):
-        links = {f"link_{index}": f"https://shop.example/orders/{number}/{index}" for index in range(12)}
-        items = [{"sku": f"A{number + index}", "count": index, "price": 19.99, "note": None} for index in range(number % 8)]
-        flags = {f"flag_{index}": index % 3 == 0 for index in range(15)}
-        event = {"id": number, "links": links, "region": f"region-{random.randrange(50)}", "items": items, **flags}
-        yield json.dumps(event | {"cents": random.randrange(100_000)}, separators=(",", ":")) + "\n"
-
-
-def balances() -> Iterator[str]:
-    yield "id,day,account,amount\n"
-    for number in range(sys.maxsize):
-        yield f"{number},{day(number)},account-{random.randrange(5000)},{random.randint(-90_000, 100_000) / 100:.2f}\n"
-
-
-def repeats() -> Iterator[str]:
-    yield "order,cents\n"
-    for number in range(sys.maxsize):
+def sales(rows: int) -> Iterator[str]:
+    yield "id,at,day,region,customer,order,count,cents,amount,note,tags\n"
+    for number in range(rows):
+        at = START + timedelta(seconds=20 * number)
+        day = at.date() + timedelta(random.randrange(40))
         order = random.randrange(number + 1) if number % 50 == 0 else number
-        yield f"order-{order * 7919 % 10**9:09},{number % 10_000}\n"
+        keys = f"region-{random.randrange(50)},c{random.randrange(rows) * 7919 % 10**7}x,order-{order * 7919 % 10**9:09}"
+        numbers = f"{random.randint(1, 9)},{random.randrange(100_000)},{random.randint(-90_000, 100_000) / 100:.2f}"
+        note = " ".join(random.choices(WORDS, k=random.randint(2, 6))) + f" #{number % 1000}" * (number % 2)
+        note = f'"{note}, paid"' if number % 10 == 0 else note
+        tags = "|".join(f"tag{random.randrange(200)}" for _ in range(random.randint(1, 4)))
+        yield f"{number},{at:%Y-%m-%dT%H:%M:%SZ},{day},{keys},{numbers},{note},{tags}\n"
 
 
-JOBS = {lines.__name__: lines for lines in (totals, events, balances, repeats)}
+def events(rows: int) -> Iterator[str]:
+    for number in range(rows // 2):
+        items = [{"sku": f"A{number + index}", "count": index + 1, "cents": random.randrange(9000)} for index in range(number % 3 + 1)]
+        customer = {"name": f"Zoë {random.randrange(9000)}", "link": f"https://shop.example/{number}", "is_new": False}
+        event = {"id": number, "customer": customer, "region": f"region-{random.randrange(50)}", "items": items}
+        yield json.dumps(event | {"cents": random.randrange(100_000)}, separators=(",", ":"), ensure_ascii=False) + "\n"
 
 
-def write_input(path: Path, lines: Iterator[str], megabytes: int) -> None:
-    with open(path, "wb") as file:
-        while file.tell() < megabytes * 1e6:
-            file.write(next(lines).encode())
+def requests(rows: int) -> Iterator[str]:
+    for number in range(rows):
+        at = START + timedelta(seconds=number)
+        request = f'"GET /pages/{random.randrange(500)} HTTP/1.1" 200 {random.randrange(50_000)}'
+        yield f'192.0.2.{number % 250} - - [{at:%d/%b/%Y:%H:%M:%S %z}] {request} "-" "Mozilla/5.0 (X11; Linux x86_64)"\n'
 
 
-def rows_of(path: Path) -> list[tuple[str, ...]]:
-    """The tools differ in the order of the rows, and in the zeros at the end of an amount."""
+def write_inputs(folder: Path, rows: int) -> None:
+    random.seed(1)
+    for name, lines in [("sales.csv", sales), ("events.jsonl", events), ("access.log", requests)]:
+        (folder / name).write_text("".join(lines(rows)), encoding="utf-8")
+    (folder / "sales.csv.gz").write_bytes(gzip.compress((folder / "sales.csv").read_bytes(), 1))
 
-    def plain(cell: str) -> str:
+
+def plain(cell: str) -> str:
+    """The tools differ in the zeros at the end of an amount."""
+    try:
         return f"{Decimal(cell).normalize() + 0:f}" if "." in cell else cell
-
-    return sorted(tuple(map(plain, line.split(","))) for line in path.read_text().splitlines())
-
-
-def run(command: list[str], folder: Path) -> Run:
-    with open(folder / "output", "w") as output:
-        done = subprocess.run(["time", "-f", "%U %S %M", *command], cwd=folder, stdout=output, stderr=subprocess.PIPE, text=True)
-    if done.returncode != 0:
-        verdict(False, f"{command[0]} exited {done.returncode}: {done.stderr}")
-    user, system, kilobytes = map(float, done.stderr.split()[-3:])
-    return Run(user + system, kilobytes / 1000)
+    except InvalidOperation:
+        return cell
 
 
-def measure(job: str, folder: Path, rounds: int) -> list[str]:
-    """A cell for each tool. In each round, the tools run one after the other."""
-    scripts = {tool: ROOT / "benches/files" / job / name for tool, (name, _) in TOOLS.items()}
-    runs: dict[str, list[Run]] = {tool: [] for tool, script in scripts.items() if script.exists()}
-    right: list[tuple[str, ...]] = []
-    for number in range(rounds):
-        for tool, measured in runs.items():
-            measured.append(run(TOOLS[tool][1](str(scripts[tool])), folder))
-            if number == 0:
-                rows = rows_of(folder / "output")
-                right = right or rows
-                if len(rows) < 2 or rows != right:
-                    verdict(False, f"{job}: the rows of {tool} differ from those of pasc")
-    medians = {tool: Run(*map(statistics.median, zip(*measured, strict=True))) for tool, measured in runs.items()}
-    return [f"{median.seconds:.2f} s, {median.megabytes:.0f} MB" if (median := medians.get(tool)) else "" for tool in TOOLS]
+def run(tool: str, job: Job, folder: Path) -> float:
+    """Returns the processor time, and leaves the rows in a file with the tool's name."""
+    command = [sys.executable, str(ROOT / "benches/files/peers.py"), tool, job.program, job.file]
+    if tool == "pasc":
+        (folder / "books.state").unlink(missing_ok=True)
+        shutil.rmtree(folder / "books.history", ignore_errors=True)
+        command = [PASC, "run", *["--new-state"] * ("state" in job.settings)]
+    with open(folder / tool, "w") as output, open(folder / "errors", "w+") as errors:
+        _, status, usage = os.wait4(subprocess.Popen(command, cwd=folder, stdout=output, stderr=errors).pid, 0)
+        errors.seek(0)
+        if status != 0:
+            verdict(False, f"{job.title}: {tool} has failed: {errors.read()}")
+        return usage.ru_utime + usage.ru_stime if tool == "pasc" else float(errors.read())
+
+
+def answers(tool: str, job: Job, folder: Path) -> list[list[str]]:
+    with open(folder / tool, newline="", encoding="utf-8") as file:
+        rows = [list(map(plain, cells)) for cells in csv.reader(file)][tool == "pasc" :]
+    return rows if job.is_ordered else sorted(rows)
+
+
+def measure(job: Job, folder: Path, rounds: int) -> list[float]:
+    """pasc's time, and its ratio to that of each peer. In each round, the tools run one after the other."""
+    shutil.copy(ROOT / f"benches/files/{job.program}.pasc", folder / "main.pasc")
+    lines = ['program = "main.pasc"', 'output = "csv"', job.settings, "[input.rows]", f'file = "{job.file}"', 'as = "Row"', job.input_settings]
+    (folder / "pasc.toml").write_text("\n".join(lines))
+    figures = []
+    for _ in range(rounds):
+        own = run("pasc", job, folder)
+        figures.append([own, *(own / run(peer, job, folder) for peer in PEERS)])
+    own_rows = answers("pasc", job, folder)
+    for peer in PEERS:
+        if not own_rows or answers(peer, job, folder) != own_rows:
+            verdict(False, f"{job.title}: the rows of {peer} differ from those of pasc")
+    return list(map(statistics.median, zip(*figures, strict=True)))
+
+
+def cells(figures: list[float]) -> list[str]:
+    """Each size has a time and a ratio for each peer."""
+    return [f"{figure * 1000:,.0f}" if index % (1 + len(PEERS)) == 0 else f"{figure:.2f}" for index, figure in enumerate(figures)]
 
 
 def main() -> None:
     parser = argument_parser(__doc__)
-    parser.add_argument("--megabytes", type=int, default=20, help="the size of each input [default: %(default)s]")
+    parser.add_argument("programs", nargs="*", help="only the jobs with these programs")
+    parser.add_argument("--rows", type=int, nargs="+", default=[10_000, 300_000], help="the sizes [default: %(default)s]")
     parser.add_argument("--rounds", type=int, default=3)
     options = parser.parse_args()
     isolate()
-    random.seed(1)
-    folder = new_directory("files")
-    heading("job", *TOOLS)
-    for job, lines in JOBS.items():
-        write_input(folder / "input", lines(), options.megabytes)
-        row(job, *measure(job, folder, options.rounds))
+    folders = [new_directory(f"files{rows}") for rows in options.rows]
+    for folder, rows in zip(folders, options.rows, strict=True):
+        write_inputs(folder, rows)
+    heading("job", *(title for rows in options.rows for title in [f"{rows:,} rows, ms", *(f"over {peer}" for peer in PEERS)]))
+    table = []
+    for job in JOBS:
+        if job.program in options.programs or not options.programs:
+            table.append([figure for folder in folders for figure in measure(job, folder, options.rounds)])
+            row(job.title, *cells(table[-1]))
+    row("geometric mean", *cells(list(map(statistics.geometric_mean, zip(*table, strict=True)))))
     verdict(True, "all tools print the same rows")
 
 

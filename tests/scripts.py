@@ -160,7 +160,7 @@ LONG = {
         "benches/traces.py --messages 1000 --rounds 1",
         "benches/everyday.py --rounds 1",
         "benches/embedding.py",
-        "benches/files.py --megabytes 1",
+        "benches/files.py --rows 2000 --rounds 1",
         "benches/whole_run.py --samples 40",
         "benches/damaged_code.py --flips 20",
         "benches/jobs.py faults --samples 40",

@@ -1,1 +1,0 @@
-select region, sum(cents) as cents from read_csv('input') group by region
