@@ -133,7 +133,15 @@ def answers(tool: str, job: Job, folder: Path) -> list[list[str]]:
 def measure(job: Job, folder: Path, rounds: int) -> list[float]:
     """pasc's time, and its ratio to that of each peer. In each round, the tools run one after the other."""
     shutil.copy(ROOT / f"benches/files/{job.program}.pasc", folder / "main.pasc")
-    lines = ['program = "main.pasc"', 'output = "csv"', job.settings, "[input.rows]", f'file = "{job.file}"', 'as = "Row"', job.input_settings]
+    lines = [
+        'program = "main.pasc"',
+        'output = "csv"',
+        job.settings,
+        "[input.rows]",
+        f'file = "{job.file}"',
+        'as = "Row"',
+        job.input_settings,
+    ]
     (folder / "pasc.toml").write_text("\n".join(lines))
     figures = []
     for _ in range(rounds):

@@ -193,7 +193,9 @@ def daily_runs(parent: Path) -> int:
         draw = random.Random(1)
         times, gzipped = [], 0
         for day in range(1, 1001):
-            text = "key,id,note\n" + "".join(f"{row % 10},{day * rows + row},order of customer {draw.randrange(9999)}\n" for row in range(rows))
+            text = "key,id,note\n" + "".join(
+                f"{row % 10},{day * rows + row},order of customer {draw.randrange(9999)}\n" for row in range(rows)
+            )
             export = folder / f"in/{day}.csv"
             export.write_text(text)
             gzipped += len(gzip.compress(text.encode(), 6))
@@ -202,7 +204,9 @@ def daily_runs(parent: Path) -> int:
             if day in (100, 1000):
                 if not (folder / "totals.csv").read_text().endswith(f"\n10,{day * rows}\n"):
                     sys.exit("error: the result is wrong")
-                copies, entries = (sum(file.stat().st_size for file in folder.glob(f"books.history/{files}")) for files in ("copies/*", "*.json"))
+                copies, entries = (
+                    sum(file.stat().st_size for file in folder.glob(f"books.history/{files}")) for files in ("copies/*", "*.json")
+                )
                 print(
                     f"{day:,} runs of {rows:,} rows: a run {statistics.median(times[-20:]) * 1000:.0f} ms, "
                     f"verify {processor_time(folder, 'history', 'verify'):.2f} s, gzipped inputs {gzipped / 1000:,.0f} kB, "

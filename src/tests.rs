@@ -10,12 +10,13 @@ const HARMLESS: &str = "build check compare completions demo disasm explain expl
                         status test trace watch";
 
 /// Commands with all their options, or single options. Each has the reason why the simulator does without it.
-const EXCUSED: [(&str, &str); 11] = [
+const EXCUSED: [(&str, &str); 12] = [
     (
         "send, bench",
         "they are clients, like the simulator's callers",
     ),
     ("simplekv", "it is a client of Redis and of SimpleKV"),
+    ("history", "it works on the books of a job"),
     (
         "cert",
         "it writes certificates, and the simulator has no TLS",

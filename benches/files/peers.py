@@ -202,7 +202,9 @@ def in_duckdb(program: str, path: str) -> Callable[[], object]:
     source = f"read_csv('{path}', delim = ' ', header = false)" if path.endswith(".log") else f"'{path}'"
     database = duckdb.connect(config={"threads": 1})
     database.execute("set enable_progress_bar = false; select timezone('UTC', now())")
-    return lambda: database.execute(f"copy (with input as not materialized (from {source}) {query}) to '/dev/stdout' (header false, use_tmp_file false)")
+    return lambda: database.execute(
+        f"copy (with input as not materialized (from {source}) {query}) to '/dev/stdout' (header false, use_tmp_file false)"
+    )
 
 
 def main() -> None:

@@ -65,8 +65,11 @@ mod tests {
         for name in names() {
             let text = module(name).unwrap_or_default();
             assert!(text.starts_with("//! "), "{name}");
-            // `decimal` compiles only as a part of a program, so `tests/stdlib/mod.rs` knows where its tests are.
-            assert!(text.contains("\ntest \"") || name == "decimal", "{name}");
+            // Only a part of a program may call native functions, so `tests/stdlib/mod.rs` knows where those modules have their tests.
+            assert!(
+                text.contains("\ntest \"") || text.contains("native_"),
+                "{name}"
+            );
         }
         assert_eq!(module("quorums"), None);
     }

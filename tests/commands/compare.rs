@@ -50,7 +50,13 @@ fn compared(optimised: &str, unoptimised: &str, effort: Effort) -> Result<Tally,
     let optimised = build(optimised, false);
     let unoptimised = build(unoptimised, true);
     let builds = Builds::new(&optimised.program, &unoptimised.program).unwrap();
-    pasc_run::test::compare(builds, &optimised.tests[0], "p", effort)
+    pasc_run::test::compare(
+        builds,
+        &optimised.tests[0],
+        "p",
+        effort,
+        &mut Default::default(),
+    )
 }
 
 fn changed(source: &str, from: &str, to: &str) -> String {

@@ -110,6 +110,34 @@ fn the_state_is_written_at_the_end_or_as_it_changes() {
 }
 
 #[test]
+fn the_changes_of_a_map_or_set_are_only_its_changed_entries() {
+    let folder = folder("run_entries");
+    let program = "message Put { key: text, n: int }
+state { counts: map<text, int>, seen: set<int> }
+on Put(m) { if m.n == 0 { counts.remove(m.key) } else { counts[m.key] = m.n; seen.insert(m.n) } }";
+    let program = file(&folder, "main.pasc", program);
+    let rows = file(&folder, "rows.csv", "key,n\na,1\nb,2\nc,2\nb,1\nb,1\na,0\n");
+    let ran = pasc(&[
+        "run",
+        &program,
+        "--trace",
+        &rows,
+        "--as",
+        "Put",
+        "--state=changes",
+    ]);
+    let expected = [
+        r#"{"input": 0, "changes": {"counts": {}, "seen": []}}"#,
+        r#"{"input": 1, "changes": {}, "written": {"counts": {"a": 1}, "seen": [1]}}"#,
+        r#"{"input": 2, "changes": {}, "written": {"counts": {"b": 2}, "seen": [2]}}"#,
+        r#"{"input": 3, "changes": {}, "written": {"counts": {"c": 2}}}"#,
+        r#"{"input": 4, "changes": {}, "written": {"counts": {"b": 1}}}"#,
+        r#"{"input": 6, "changes": {}, "removed": {"counts": {"a": 1}}}"#,
+    ];
+    assert_eq!(Vec::from_iter(ran.out.lines()), expected, "{}", ran.err);
+}
+
+#[test]
 fn a_run_ends_after_as_many_inputs_as_it_is_told() {
     for (until, handled) in [("0", "handled 0"), ("3", "handled 3"), ("99", "handled 21")] {
         let ran = pasc(&["run", ACCEPTOR, "--trace", TRACE, "--until", until]);

@@ -14,6 +14,14 @@ fn test_in(project: &Path, option: &str, code: i32) -> String {
     ran.out + &ran.err
 }
 
+/// The lines of a listing, apart from those that depend on the code of `std.date`.
+fn without_dates(listing: &str) -> Vec<&str> {
+    listing
+        .lines()
+        .filter(|line| !line.contains(" date."))
+        .collect()
+}
+
 #[test]
 fn released_projects_pass_unchanged_and_fail_after_an_edit() {
     for (name, traces) in [
@@ -35,18 +43,27 @@ fn released_projects_pass_unchanged_and_fail_after_an_edit() {
             )
             .unwrap();
         }
+        let listing = project.join(format!("{name}.pasc.listing"));
+        if name == "bills" {
+            // Its listing has the digest of a function of `std.date`, which now runs natively.
+            assert_has(&test("--all", 1), "the cause is the library");
+            test("--accept", 0);
+        }
         let said = test("--all", 0);
         assert_has(&said, &format!("{traces} passed"));
         assert_has(&said, "1 listing unchanged");
 
         test("--accept", 0);
         let released = |file: &str| content(&format!("{PROJECTS}/{name}/{file}"));
-        for snapshot in ["expected.jsonl", &format!("{name}.pasc.listing")] {
-            assert_eq!(
-                std::fs::read_to_string(project.join(snapshot)).unwrap(),
-                released(snapshot)
-            );
-        }
+        let saved = |path| std::fs::read_to_string(path).unwrap();
+        assert_eq!(
+            saved(project.join("expected.jsonl")),
+            released("expected.jsonl")
+        );
+        assert_eq!(
+            without_dates(&saved(listing)),
+            without_dates(&released(&format!("{name}.pasc.listing")))
+        );
 
         let program = format!("{name}.pasc");
         file(&project, &program, released(&program).replace(" +", " -"));
@@ -61,8 +78,11 @@ fn the_macros_return_the_texts_of_the_release() {
     let released = |name: &str| content(&format!("{PROJECTS}/bills/{name}"));
     let program = &format!("{PROJECTS}/bills/bills.pasc");
     assert_eq!(
-        Some(pasc_testing::listing!(program).as_str()),
-        released("bills.pasc.listing").splitn(3, "---\n").last()
+        Some(without_dates(&pasc_testing::listing!(program))),
+        released("bills.pasc.listing")
+            .splitn(3, "---\n")
+            .last()
+            .map(without_dates)
     );
     for (trace, expected) in [
         ("trace.jsonl", "expected.jsonl"),

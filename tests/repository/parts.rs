@@ -11,7 +11,7 @@ const IGNORE: &str = concat!("#[", "ignore");
 const IGNORE_TRIAL: &str = concat!("with_ignored", "_flag");
 
 /// Scripts that are in no step of `tests/scripts.py`, after the file that starts them.
-const RUN_ELSEWHERE: [(&str, &[&str]); 8] = [
+const RUN_ELSEWHERE: [(&str, &[&str]); 9] = [
     (".ci/servers", &["tests/scripts.py"]),
     (".ci/run", &["docs/site/links.py"]),
     (".ci/parts", &[".ci/scan-mir.py"]),
@@ -20,6 +20,7 @@ const RUN_ELSEWHERE: [(&str, &[&str]); 8] = [
         "tests/services/payouts.py",
         &["examples/ledger/payments.py", "examples/ledger/worker.py"],
     ),
+    ("benches/files.py", &["benches/files/peers.py"]),
     ("benches/plots.py", &["benches/scaling.py"]),
     (
         "servers/zookeeper/tests/import.py",

@@ -26,8 +26,9 @@ fn modules() -> Vec<(String, String)> {
 fn the_tests_of_every_module_pass() {
     for (name, _) in modules() {
         let file = match name.as_str() {
-            // It calls native functions, which only the built-in copy may.
+            // These call native functions, which only the built-in copy may.
             "decimal" => "tests/language/tests/decimals.pasc".to_owned(),
+            "date" | "text" => format!("tests/language/tests/{name}_module.pasc"),
             _ => format!("stdlib/{name}.pasc"),
         };
         let ran = pasc(&["test", &text(&root().join(file))]);

@@ -7,6 +7,7 @@ use pasc_vm::Value;
 use pasc_vm::process::Statistics;
 use pasc_vm::program::HandlerKind;
 use serde_json::{Map, json};
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 /// What a process has done so far.
@@ -34,7 +35,7 @@ pub(super) fn state(whose: Whose, state: &Value, several: bool, style: json::Sty
     line + "}\n"
 }
 
-/// The line with the variables that are not as before.
+/// The line with the variables that are not as before. Of a map or set, it has only the entries that were written or removed.
 pub(super) fn changes(
     whose: Whose,
     input: u64,
@@ -44,28 +45,67 @@ pub(super) fn changes(
     style: json::Style,
 ) -> String {
     let types = &whose.program.types;
+    let mut sections = ["changes", "written", "removed"].map(|name| (name, Vec::new()));
+    for (index, field) in types.fields(whose.program.state_record).iter().enumerate() {
+        let [old, new] = [before, Some(state)].map(|state| match state {
+            Some(Value::Record(values)) => values.get(index),
+            _ => None,
+        });
+        let parts = match (old, new) {
+            _ if old == new => continue,
+            (Some(Value::Map(old)), Some(Value::Map(new))) => {
+                let [written, removed] = difference(old, new, |(key, _)| key);
+                [None, written.map(Value::Map), removed.map(Value::Map)]
+            }
+            (Some(Value::Set(old)), Some(Value::Set(new))) => {
+                let [written, removed] = difference(old, new, |element| element);
+                [None, written.map(Value::Set), removed.map(Value::Set)]
+            }
+            _ => [new.cloned(), None, None],
+        };
+        for ((_, members), part) in sections.iter_mut().zip(parts) {
+            let Some(value) = part else { continue };
+            let mut member = String::new();
+            json::quote(&field.name, &mut member);
+            member.push_str(": ");
+            json::write_as(style, types, field.ty, &value, &mut member);
+            members.push(member);
+        }
+    }
     let mut line = start(whose, several);
     line.push_str("\"input\": ");
     numbers::push_int(input.cast_signed(), &mut line);
-    line.push_str(", \"changes\": {");
-    let (Value::Record(values), fields) = (state, types.fields(whose.program.state_record)) else {
-        return line + "}}\n";
-    };
-    let old = |index: usize| match before {
-        Some(Value::Record(values)) => values.get(index),
-        _ => None,
-    };
-    let mut first = true;
-    for (index, (field, value)) in fields.iter().zip(values).enumerate() {
-        if old(index) != Some(value) {
-            line.push_str(if first { "" } else { ", " });
-            json::quote(&field.name, &mut line);
-            line.push_str(": ");
-            json::write_as(style, types, field.ty, value, &mut line);
-            first = false;
+    for (name, members) in sections {
+        if name == "changes" || !members.is_empty() {
+            line.extend([", \"", name, "\": {", &members.join(", "), "}"]);
         }
     }
-    line + "}}\n"
+    line + "}\n"
+}
+
+/// The entries that are new or different, and those whose keys are gone; `None` where there are none.
+fn difference<T: Clone + PartialEq>(
+    old: &[T],
+    new: &[T],
+    key: impl Fn(&T) -> &Value,
+) -> [Option<Vec<T>>; 2] {
+    let same_start = old
+        .iter()
+        .zip(new)
+        .take_while(|(old, new)| old == new)
+        .count();
+    let (old, new) = (&old[same_start..], &new[same_start..]);
+    let ends = old.iter().rev().zip(new.iter().rev());
+    let same_end = ends.take_while(|(old, new)| old == new).count();
+    let (old, new) = (&old[..old.len() - same_end], &new[..new.len() - same_end]);
+    let mut left = BTreeMap::from_iter(old.iter().map(|entry| (key(entry), entry)));
+    let written = Vec::from_iter(
+        new.iter()
+            .filter(|entry| left.remove(key(entry)) != Some(entry))
+            .cloned(),
+    );
+    let removed = left.into_values().cloned().collect();
+    [written, removed].map(|entries| Some(entries).filter(|it| !it.is_empty()))
 }
 
 fn start(whose: Whose, several: bool) -> String {

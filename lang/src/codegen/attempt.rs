@@ -90,8 +90,7 @@ pub(super) fn mark_appends(module: &Module, program: &mut Program) {
         }
     }
     if search.found {
-        // If the table is full, the program stays correct without the mark.
-        let _ = program.types.intern(pasc_vm::program::appends::mark());
+        program.enable(pasc_vm::program::features::Feature::AppendsInAttempts);
     }
 }
 

@@ -6,7 +6,10 @@
 use std::collections::BTreeSet;
 
 use pasc_vm::Program;
+use pasc_vm::program::features::Feature;
+use pasc_vm::program::instructions::Opcode;
 use pasc_vm::program::{MessageSchema, Region};
+use pasc_vm::types::{Type, TypeId};
 use pasc_vm::verify::{Fault, verify};
 
 use super::attempt::mark_appends;
@@ -87,6 +90,9 @@ fn generate_except(
     let functions = generator.functions.keys().copied().collect();
     let mut program = generator.finish(files)?;
     mark_appends(module, &mut program);
+    if gains_from_prefixes(&program) {
+        program.enable(Feature::ComparesPrefixes);
+    }
     let hidden = module.probe_messages.iter().filter(|_| build.with_tests);
     program
         .messages
@@ -130,4 +136,17 @@ fn not_verified(span: Span, fault: &Fault) -> Diagnostic {
     let message = format!("the verifier refuses this code: {}", fault.text);
     Diagnostic::new(&codes::TOO_MANY_REGISTERS, span, message)
         .hint("split it into smaller functions; if it is small already, this is a bug in pasc")
+}
+
+/// Whether it has `on end`, and sorts or has an ordered collection whose keys have parts. Servers have no end, and so keep a format and a
+/// layout that the members with an earlier release can share.
+fn gains_from_prefixes(program: &Program) -> bool {
+    if program.end_message().is_none() {
+        return false;
+    }
+    let types = &program.types;
+    let mut opcodes = program.instructions().map(|(_, it)| it.opcode());
+    let mut all = (0..types.len() as u32).filter_map(|id| types.get(TypeId(id)));
+    opcodes.any(|opcode| matches!(opcode, Opcode::ListSort | Opcode::ListArrange))
+        || all.any(|ty| matches!(ty, Type::OrderedMap { key, .. } | Type::OrderedSet { element: key } if types.is_in_place(*key)))
 }

@@ -7,6 +7,7 @@
 use std::collections::VecDeque;
 
 use super::names::{Module, qualified};
+use super::zones::with_named_zones;
 use crate::diagnostics::{Diagnostic, codes, did_you_mean, settle};
 use crate::source::{SourceFile, Span, resolved};
 use crate::syntax::ast::{self, ItemKind, Use};
@@ -262,9 +263,10 @@ impl Files {
             return Some(index);
         }
         self.admit(module, &name, used)?;
+        let text = with_named_zones(text, &self.source.text);
         self.source.text.push('\n');
         let start = self.source.text.len();
-        self.source.text.push_str(text);
+        self.source.text.push_str(&text);
         let index = self.push(module, &name, Span::new(start, start + text.len()), used);
         self.parts[index].is_library = true;
         Some(index)

@@ -8,6 +8,7 @@ mod files;
 mod names;
 mod packed;
 mod types;
+mod zones;
 
 pub(crate) use declarations::resolve;
 pub use declarations::{MAX_DECLARATIONS, MAX_FIELDS};

@@ -76,6 +76,7 @@ forward! {
     fn state(self: &mut Self) -> Result<Value, Failure>;
     fn variable(self: &mut Self, name: &str) -> Result<Option<Value>, Failure>;
     fn copies(self: &mut Self) -> Vec<&[u64]>;
+    fn load_words(self: &mut Self, state: &[u64]);
     fn digest(self: &mut Self) -> Result<u64, Failure>;
     fn digests(self: &mut Self) -> Result<[u64; 2], Failure>;
     fn snapshot(self: &mut Self) -> Result<Vec<u8>, Failure>;

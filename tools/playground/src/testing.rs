@@ -3,7 +3,7 @@
 use pasc_host::config::ModeName;
 use pasc_lang::testing::{Extras, Script};
 use pasc_lang::{Diagnostic, Options, SourceFile};
-use pasc_run::test::run_script;
+use pasc_run::test::{Spares, run_script};
 use pasc_vm::extension::observer::{self, Values};
 use serde::Serialize;
 
@@ -40,9 +40,17 @@ pub(crate) fn run_tests(
         extras,
         ..Options::with_tests()
     })?;
+    let mut spares = Spares::default();
     let run = |test: &Script| {
-        let ((_, failed), observed) =
-            observer::collect(|| run_script(&tested.program, test, own, &[ModeName::Hardened]));
+        let ((_, failed), observed) = observer::collect(|| {
+            run_script(
+                &tested.program,
+                test,
+                own,
+                &[ModeName::Hardened],
+                &mut spares,
+            )
+        });
         TestResult {
             name: test.name.clone(),
             failure: failed.map(|failed| TestFailure {

@@ -80,7 +80,7 @@ impl Order {
         if header[..4] != MAGIC {
             return Err(Refusal::Magic);
         }
-        if crc32fast::hash(content) != u32::from_le_bytes(*crc) {
+        if crate::base::crc::crc32(content) != u32::from_le_bytes(*crc) {
             return Err(Refusal::Crc);
         }
         let Ok(timer) = u32::try_from(field(8)) else {

@@ -25,6 +25,7 @@ use crate::memory::local::LocalMemory;
 use crate::memory::state::{ORDINAL, SENT, StateCopy, TIME};
 use crate::memory::work::Work;
 use crate::memory::{LANE, Memory, Role};
+use crate::program::features::Feature;
 use crate::program::instructions::REGISTERS;
 use crate::program::{FIXED_START, HandlerId, HandlerKind, MessageId, Program, abi};
 use crate::seam::touch;
@@ -183,7 +184,8 @@ impl Lane {
         let work = Work::new(words, Delta::new(poison), options.limits.instructions);
         let mut work = fixed::fill(work, &program, &params, &options.limits, &state)?;
         work.keeps_released_layout = program.keeps_released_layout();
-        work.appends_in_attempts = program.appends_in_attempts();
+        work.appends_in_attempts = program.has(Feature::AppendsInAttempts);
+        work.compares_prefixes = program.has(Feature::ComparesPrefixes);
         let constants = Constants::new(&options, program, own_address);
         if !black_box(&options).is_as_sealed() || !black_box(&constants.program).is_intact() {
             return Err(damaged);

@@ -27,6 +27,7 @@ pub(crate) mod state;
 mod tracking;
 mod view;
 pub(crate) mod work;
+mod zones;
 
 pub use crate::program::abi::LANE;
 #[cfg(pasc_threaded)]

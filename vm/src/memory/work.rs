@@ -6,6 +6,7 @@ use super::instances::Instances;
 use super::local::LocalMemory;
 use super::patterns::Patterns;
 use super::view::View;
+use super::zones::Zones;
 use crate::base::error::ErrorPlace;
 use crate::seam::touch;
 
@@ -47,10 +48,12 @@ pub(crate) struct Work {
     pub(crate) reason: Vec<u8>,
     /// Whether memory must be used exactly as in `f147907`; see `Program::keeps_released_layout`.
     pub(crate) keeps_released_layout: bool,
-    /// Whether the program has the mark of `program/appends.rs`.
+    /// Whether the program has each mark of `program/features.rs`.
     pub(crate) appends_in_attempts: bool,
+    pub(crate) compares_prefixes: bool,
     pub(crate) instances: Instances,
     pub(crate) patterns: Patterns,
+    pub(crate) zones: Zones,
     /// Whether a float has been calculated in this region without a check of the rounding mode.
     #[cfg(pasc_threaded)]
     pub(crate) has_rounded: bool,
@@ -76,8 +79,10 @@ impl Work {
             reason: Vec::new(),
             keeps_released_layout: false,
             appends_in_attempts: false,
+            compares_prefixes: false,
             instances: Instances::default(),
             patterns: Patterns::default(),
+            zones: Zones::default(),
             #[cfg(pasc_threaded)]
             has_rounded: false,
         }

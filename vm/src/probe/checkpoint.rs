@@ -61,6 +61,8 @@ fn copy_work(this: &mut Work, that: &Work) {
         view: _,
         keeps_released_layout: _,
         appends_in_attempts: _,
+        compares_prefixes: _,
+        zones: _,
         local,
         delta,
         fuel,

@@ -107,6 +107,8 @@ impl Visit for Work {
             // Only faults at the processor level reach these constants, and the inside of an extension.
             keeps_released_layout: _,
             appends_in_attempts: _,
+            compares_prefixes: _,
+            zones: _,
             instances: _,
             patterns: _,
         } = self;

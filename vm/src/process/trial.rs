@@ -1,7 +1,7 @@
 //! Processes for trials: they take the state of another process, so that two builds of a program can be given the same
 //! input in the same state. Nothing that they compute is kept.
 
-use super::{Options, Plain, Process, StartError};
+use super::{Mode, Options, Plain, Process, StartError};
 use crate::gate::Gate;
 use crate::memory::state::{HASH_KEY, RANDOM};
 use crate::program::instructions::{Immediate, Instruction, Kind, NativeId, Word};
@@ -19,7 +19,7 @@ pub enum Answers {
     Fixed,
 }
 
-/// Starts a process that has no state until [`load`] gives it one.
+/// Starts a process that has no state until [`Process::load_words`] gives it one.
 pub fn start(
     program: Verified,
     options: &Options,
@@ -34,11 +34,13 @@ pub fn start(
     }
 }
 
-/// Gives a process the words of a state of the same schema. Its options must have that state's [`hash_key`].
-pub fn load(process: &mut Process<Plain>, state: &[u64]) {
-    process.trap = None;
-    for copy in process.gate.parts_mut().1 {
-        state.clone_into(&mut copy.words);
+impl<M: Mode> Process<M> {
+    /// Takes the words of a state of the same schema. The options of this process must have that state's [`hash_key`].
+    pub fn load_words(&mut self, state: &[u64]) {
+        self.trap = None;
+        for copy in self.gate.parts_mut().1 {
+            state.clone_into(&mut copy.words);
+        }
     }
 }
 

@@ -10,6 +10,7 @@
 //! A file that reads without an error may still hold a program that no compiler made;
 //! [`crate::program::verify`] judges that.
 
+use super::features::Feature;
 use super::instructions::Opcode;
 use super::marks::Marks;
 use super::natives::Native;
@@ -90,13 +91,16 @@ fn is_after_format_9(program: &Program) -> bool {
     let mut natives = program
         .native_calls()
         .filter_map(|(_, id)| Native::from_number(id.0));
-    marks.quotes_dates || marks.quotes_by_default || natives.any(Native::is_after_format_9)
+    marks.quotes_dates
+        || marks.quotes_by_default
+        || program.has(Feature::ComparesPrefixes)
+        || natives.any(Native::is_after_format_9)
 }
 
 fn is_after_format_8(program: &Program) -> bool {
     let on_decimals = Opcode::MulDecimal..=Opcode::RoundDecimal;
     let mut instructions = program.instructions();
-    program.appends_in_attempts()
+    program.has(Feature::AppendsInAttempts)
         || program.calls(Native::DecimalIsSmall)
         || program.calls(Native::DecimalCarry)
         || instructions.any(|(_, instruction)| on_decimals.contains(&instruction.opcode()))

@@ -4,12 +4,12 @@
 //! trusted before [`crate::program::verify`] has seen it.
 
 pub mod abi;
-pub mod appends;
 pub mod assemble;
 pub(crate) mod conversion;
 pub mod debugging;
 pub mod decimal;
 pub mod end;
+pub mod features;
 pub mod file;
 pub mod float;
 pub(crate) mod host_value;

@@ -152,6 +152,17 @@ macro_rules! native_table {
             210 IsMatch(Text, Text) -> Int = pattern::is_match, "1 if the pattern matches somewhere in the text, 0 if not, and -1 if it is invalid";
             211 Captures(Text, Text) -> Bytes = pattern::captures, "the bounds of the first match and of each group, as 8 little-endian bytes each; empty without a match, and one byte if the pattern is invalid";
             212 PatternError(Text) -> Text = pattern::pattern_error, "why the pattern is invalid; empty if it is valid";
+            213 CharCount(Text) -> Int = text::char_count, "the number of characters";
+            214 SkipChars(Text, Int, Int) -> Int = text::skip_chars, "the byte index that is this many characters after the given one, or the length";
+            215 NextWord(Text, Int) -> Int = text::next_word, "the start of the first word at or after a byte index times 2^32, plus its end; -1 if there is none";
+            216 GroupDigits(Text) -> Text = text::group_digits, "the number in the text, with commas between the thousands";
+            224 DateToDays(Int, Int, Int) -> Int = calendar::date_to_days, "the days from 0001-01-01 to this year, month and day; -1 if there is no such date";
+            225 DaysToDate(Int) -> Int = calendar::days_to_date, "the date this many days after 0001-01-01, as a number such as 20300131; -1 outside the years 1 to 9999";
+            226 DateToText(Int, Int, Int) -> Text = calendar::date_to_text, "the year, month and day as in `2030-01-31`, even if there is no such date";
+            227 ParseDate(Text) -> Int = calendar::parse_date, "the date in such a text, as a number such as 20300131; -1 if it is invalid";
+            228 TimeToText(Int) -> Text = calendar::time_to_text, "the microseconds since 1970 as in `2030-01-31T08:30:00`; empty outside the years 1 to 9999";
+            229 ParseTime(Text) -> Int = calendar::parse_time, "the microseconds from 0001-01-01 to a time of RFC 3339; -1 if it is invalid";
+            230 ZoneOffset(Int, Bytes, Bool) -> Int = calendar::zone_offset, "a zone's offset in microseconds at a time, which is local if the flag is set; 1 unless the bytes are a POSIX rule or a TZif file";
         }
     };
 }

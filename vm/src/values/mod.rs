@@ -13,6 +13,7 @@ pub(crate) mod list;
 pub(crate) mod map;
 pub(crate) mod moves;
 pub(crate) mod native;
+mod prefix;
 #[cfg(all(test, pasc_threaded))]
 mod quick_tests;
 pub(crate) mod random;

@@ -1,6 +1,6 @@
 //! Tells a label such as `Closing balance` from a name such as `Total Wine`. Words only add to the evidence of a file's structure.
 
-use std::collections::HashMap;
+use foldhash::HashMap;
 use std::sync::LazyLock;
 
 /// In lower case.
@@ -13,6 +13,9 @@ const BALANCES: &str = "balance saldo solde kontostand anfangssaldo endsaldo sch
 const FILLERS: &str = "grand sub net gross all overall general général geral amount transactions opening closing beginning starting ending \
     initial final previous available forward b c d f as at of on per am au anterior inicial iniziale finale alter \
     neuer ancien nouveau";
+
+/// No word of a label is as long.
+const MAX_WORD_BYTES: usize = 24;
 
 /// The label that each word is by itself.
 static SORTS: LazyLock<HashMap<&str, Label>> = LazyLock::new(|| {
@@ -72,21 +75,24 @@ pub fn head(cell: &str) -> &str {
     cell[..end.unwrap_or(cell.len())].trim()
 }
 
-/// Whether a cell is a plain label. The first three bytes rule most cells out.
+/// Whether a cell is a plain label. The first three letters rule most cells out.
 #[inline]
 pub(super) fn is_plain(cell: &str) -> bool {
     static STARTS: LazyLock<Vec<bool>> = LazyLock::new(|| {
         let mut starts = vec![false; 1 << 15];
         for word in SORTS.keys() {
-            starts[start_of(format!("{word} ").as_bytes())] = true;
+            starts[start_of(word.chars().chain([' ']))] = true;
         }
         starts
     });
     let may_be_plain = match cell.as_bytes() {
         [b'0'..=b'9', ..] | [] | [_] | [_, _] => false,
-        bytes => {
-            !bytes[0].is_ascii_alphabetic() || !bytes[..3].is_ascii() || STARTS[start_of(bytes)]
+        &[first, second, third, ..] if (first | second | third).is_ascii() => {
+            let letters = [first, second, third].map(char::from);
+            !first.is_ascii_alphabetic()
+                || STARTS[start_of(letters)] && !starts_with_other_word(cell)
         }
+        _ => !cell.chars().take(3).all(is_western_letter) || STARTS[start_of(cell.chars())],
     };
     may_be_plain && Label::plain(cell).is_some()
 }
@@ -97,10 +103,31 @@ pub(super) fn is_account_balance(cell: &str) -> bool {
     Label::plain(cell) == Some(Label::Balance) && !["balance", "saldo", "solde"].contains(&&*word)
 }
 
-/// Five bits of a letter are the same in both cases.
-fn start_of(bytes: &[u8]) -> usize {
-    let start = bytes.iter().take(3);
-    start.fold(0, |index, byte| index << 5 | usize::from(byte & 31))
+/// Whether the first word of a cell is in ASCII, and belongs to no label. This needs no allocation.
+#[inline(never)]
+fn starts_with_other_word(cell: &str) -> bool {
+    let mut word = [0; MAX_WORD_BYTES];
+    let mut length = 0;
+    for (place, letter) in word
+        .iter_mut()
+        .zip(cell.bytes().take_while(u8::is_ascii_alphabetic))
+    {
+        *place = letter.to_ascii_lowercase();
+        length += 1;
+    }
+    let is_ascii = cell.as_bytes().get(length).is_none_or(u8::is_ascii);
+    is_ascii && str::from_utf8(&word[..length]).is_ok_and(|word| !SORTS.contains_key(word))
+}
+
+fn is_western_letter(char: char) -> bool {
+    matches!(char, 'A'..='Z' | 'a'..='z' | 'À'..='Ö' | 'Ø'..='ö' | 'ø'..='þ')
+}
+
+/// Five bits of a western letter are the same in both cases.
+#[inline]
+fn start_of(letters: impl IntoIterator<Item = char>) -> usize {
+    let start = letters.into_iter().take(3);
+    start.fold(0, |index, char| index << 5 | char as usize & 31)
 }
 
 pub(crate) fn words(cell: &str) -> impl Iterator<Item = String> {

@@ -26,17 +26,19 @@ pub(super) const NAMES: [&str; 14] = [
 /// The values for [`NAMES`]. The error says what was expected.
 pub(super) fn split(line: &str) -> Result<[&str; NAMES.len()], &'static str> {
     const CLIENT: &str = "an address, an identity and a user";
-    let (client, rest) = line.split_once("] \"").ok_or("`[time] \"request\"`")?;
-    let (client, time) = client.rsplit_once(" [").ok_or("a time in brackets")?;
-    let (ip, client) = client.split_once(' ').ok_or(CLIENT)?;
-    let (ident, user) = client.split_once(' ').ok_or(CLIENT)?;
+    let (client, rest) = cut(line, "] \"").ok_or("`[time] \"request\"`")?;
+    let mut brackets = memchr::memrchr_iter(b'[', client.as_bytes());
+    let around = |at: usize| Some((client[..at].strip_suffix(' ')?, &client[at + 1..]));
+    let (client, time) = brackets.find_map(around).ok_or("a time in brackets")?;
+    let (ip, client) = cut(client, " ").ok_or(CLIENT)?;
+    let (ident, user) = cut(client, " ").ok_or(CLIENT)?;
     // A user's name can have spaces. But after a further column, such as the virtual host, the address would pass for the identity.
     if ident != "-" && user.contains(' ') || ip.is_empty() {
         return Err(CLIENT);
     }
     let (request, rest) = up_to_quote(rest).ok_or("a quote after the request")?;
-    let (status, rest) = rest.split_once(' ').ok_or("a status and a size")?;
-    let (bytes, rest) = rest.split_once(' ').unwrap_or((rest, ""));
+    let (status, rest) = cut(rest, " ").ok_or("a status and a size")?;
+    let (bytes, rest) = cut(rest, " ").unwrap_or((rest, ""));
     // Apache writes `-` for an empty body.
     let bytes = if bytes == "-" { "0" } else { bytes };
     if !is_number(status) || !is_number(bytes) {
@@ -52,17 +54,25 @@ pub(super) fn split(line: &str) -> Result<[&str; NAMES.len()], &'static str> {
         }
     };
     // If a line break is lost, the next request must not vanish with it.
-    if extra.contains("] \"") {
+    if cut(extra, "] \"").is_some() {
         return Err("one request, not two,");
     }
     let [method, target, protocol] = three_words(request).unwrap_or_default();
-    let (path, query) = target.split_once('?').unwrap_or((target, ""));
+    let (path, query) = cut(target, "?").unwrap_or((target, ""));
     let [ident, user, request, referer, user_agent] = [ident, user, request, referer, user_agent]
         .map(|value| if value == "-" { "" } else { value });
     Ok([
         ip, ident, user, time, request, method, path, query, protocol, status, bytes, referer,
         user_agent, extra,
     ])
+}
+
+/// Like `str::split_once` for an ASCII separator. That takes longer to prepare its search than to scan a part of a line.
+#[inline(always)]
+fn cut<'t>(text: &'t str, separator: &str) -> Option<(&'t str, &'t str)> {
+    let mut windows = text.as_bytes().windows(separator.len());
+    let at = windows.position(|window| window == separator.as_bytes())?;
+    Some((&text[..at], &text[at + separator.len()..]))
 }
 
 /// The text before the first quote that is not escaped, and the columns after it.

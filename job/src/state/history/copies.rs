@@ -136,7 +136,8 @@ fn trailer(crc: u32) -> Vec<u8> {
     .concat()
 }
 
-pub(crate) fn is_sound(file: &mut dyn Read, sha256: &str) -> io::Result<bool> {
+/// Whether a copy has the content with this digest, and its own checksum.
+pub fn is_sound(file: &mut dyn Read, sha256: &str) -> io::Result<bool> {
     let mut member = GzDecoder::new(CrcReader::new(BufReader::with_capacity(BUFFER_BYTES, file)));
     let content = match version_of(&mut member) {
         Err(error) if error.raw_os_error().is_none() => return Ok(false),

@@ -9,6 +9,7 @@ mod run;
 mod timeline;
 
 pub(crate) use attach::header_of;
+pub use copies::is_sound;
 pub use entry::{Action, Entry, Missing, Start};
 pub(crate) use run::settings;
 pub use run::{Run, RunInput, RunResult};

@@ -88,9 +88,15 @@ impl Typed<'_> {
         let Open { rules, column } = open;
         let within = |mismatch: Mismatch| mismatch.within(format_args!(".{}", column.name));
         let value = match record.value(index) {
-            None => record
-                .nested_value(index)
-                .map_err(|problem| unclear(rules, problem))?,
+            None => {
+                let nested = record.nested_value(index);
+                let nested = nested.map_err(|problem| unclear(rules, problem))?;
+                let verbatim = nested.as_ref().and_then(Value::verbatim);
+                if verbatim.is_some_and(|value| self.usual(open, &fill.target, value)) {
+                    return Ok(());
+                }
+                nested
+            }
             value => value,
         };
         let is_filled = match (&value, column.fact) {

@@ -535,15 +535,27 @@ pub fn receiver_of(json: &Json, processes: &[Whose]) -> Result<usize, String> {
 /// The line of a frame that the process sent, with a newline; `sender` says whether it tells from
 /// whom.
 pub fn output_line(whose: Whose, bytes: &[u8], sender: bool) -> String {
-    let mut line = String::new();
+    output_line_as(Style::Plain, whose, bytes, sender)
+}
+
+/// The same in any style. Only a plain line has the frame's checksum, which one new output would change for all later ones.
+pub fn output_line_as(style: Style, whose: Whose, bytes: &[u8], sender: bool) -> String {
+    let mut line = String::with_capacity(2 * bytes.len());
     match Frame::parse(bytes) {
-        Ok(frame) => push_output_line(whose, &frame, bytes, sender, &mut line),
+        Ok(frame) => push_output_line(style, whose, &frame, bytes, sender, &mut line),
         Err(_) => push_raw_line(bytes, &mut line),
     }
     line
 }
 
-fn push_output_line(whose: Whose, frame: &Frame, bytes: &[u8], sender: bool, out: &mut String) {
+fn push_output_line(
+    style: Style,
+    whose: Whose,
+    frame: &Frame,
+    bytes: &[u8],
+    sender: bool,
+    out: &mut String,
+) {
     let start = out.len();
     out.push('{');
     if sender {
@@ -554,12 +566,14 @@ fn push_output_line(whose: Whose, frame: &Frame, bytes: &[u8], sender: bool, out
     out.push_str("\"to\": ");
     json::quote(frame.destination, out);
     out.push_str(", ");
-    if write_message(whose, frame, Style::Plain, out).is_none() {
+    if write_message(whose, frame, style, out).is_none() {
         out.truncate(start);
         return push_raw_line(bytes, out);
     }
-    out.push_str(", \"crc\": ");
-    numbers::push_int(frame.crc.into(), out);
+    if matches!(style, Style::Plain) {
+        out.push_str(", \"crc\": ");
+        numbers::push_int(frame.crc.into(), out);
+    }
     out.push_str("}\n");
 }
 

@@ -10,70 +10,135 @@ use crate::records::scan::Node;
 use crate::spelling::cited;
 use std::borrow::Cow;
 
-/// The indexes of the wanted names. A name may have a point in it, so `a.b` is first looked for as a whole.
-const WHOLE: usize = 0;
-const FIRST_STEP: usize = 1;
-
 pub struct Path {
     pub text: String,
-    first_point: Option<usize>,
+    paths: Paths,
+}
+
+/// Several paths into one object. Each object on their way is matched once for all of them.
+pub(super) struct Paths {
+    /// Each path, and if it has a point: the index of its first step, and its own among the rests of that step.
+    routes: Vec<(String, Option<[usize; 2]>)>,
+    steps: Vec<Step>,
     tolerance: Tolerance,
     learns: bool,
+    /// It wants each path as a whole, because a name may have a point in it, and then each first step.
     binding: Binding,
-    /// The steps after the first, once a record has led there.
-    rest: Option<Box<Path>>,
+    /// Whether the binding is that of the present record.
+    is_bound: bool,
     /// For an object that the reader has not scanned, such as one in a cell.
     nodes: Vec<Node>,
 }
 
-impl Path {
-    pub fn new(text: &str, tolerance: Tolerance, learns: bool) -> Path {
-        let mut wanted = vec![Wanted::named_or_numbered(text, tolerance)];
-        if let Some((first, _)) = text.split_once('.') {
-            wanted.push(Wanted::named(first, tolerance));
-        }
-        Path {
-            text: text.to_owned(),
-            first_point: text.find('.'),
+struct Step {
+    name: String,
+    rests: Vec<String>,
+    /// For the rests, once a record has led there.
+    paths: Option<Box<Paths>>,
+}
+
+impl Paths {
+    pub(super) fn new(texts: &[String], tolerance: Tolerance, learns: bool) -> Paths {
+        let mut steps = Vec::<Step>::new();
+        let mut route = |text: &str| {
+            let (name, rest) = text.split_once('.')?;
+            let index = steps
+                .iter()
+                .position(|step| step.name == name)
+                .unwrap_or_else(|| {
+                    steps.push(Step {
+                        name: name.to_owned(),
+                        rests: Vec::new(),
+                        paths: None,
+                    });
+                    steps.len() - 1
+                });
+            steps[index].rests.push(rest.to_owned());
+            Some([index, steps[index].rests.len() - 1])
+        };
+        let routes = texts
+            .iter()
+            .map(|text| (text.clone(), route(text)))
+            .collect();
+        let wholes = texts
+            .iter()
+            .map(|text| Wanted::named_or_numbered(text, tolerance));
+        let wanted = wholes.chain(
+            steps
+                .iter()
+                .map(|step| Wanted::named(&step.name, tolerance)),
+        );
+        Paths {
+            binding: Binding::new(wanted.collect(), learns),
+            routes,
+            steps,
             tolerance,
             learns,
-            binding: Binding::new(wanted, learns),
-            rest: None,
+            is_bound: false,
             nodes: Vec::new(),
         }
     }
 
-    pub fn start_file(&mut self) {
+    pub(super) fn start_file(&mut self) {
         self.binding.start_file();
-        self.rest = None;
+        self.steps.iter_mut().for_each(|step| step.paths = None);
+    }
+
+    pub(super) fn start_record(&mut self) {
+        self.is_bound = false;
     }
 
     pub(super) fn find<'r, 't>(
         &mut self,
+        path: usize,
         fields: &Fields<'r, 't>,
         clash: &Clash,
     ) -> Result<Option<Value<'r, 't>>, String> {
-        self.binding.bind(fields, clash);
-        if !self.binding.is_exact(WHOLE)
-            && let Some(point) = self.first_point
+        if !std::mem::replace(&mut self.is_bound, true) {
+            self.binding.bind(fields, clash);
+            let inner = self
+                .steps
+                .iter_mut()
+                .filter_map(|step| step.paths.as_deref_mut());
+            inner.for_each(Paths::start_record);
+        }
+        let (whole, route) = &self.routes[path];
+        if !self.binding.is_exact(path)
+            && let Some([index, rest]) = *route
+            && let step = &mut self.steps[index]
             && let Some(member) =
                 self.binding
-                    .only_member(FIRST_STEP, fields, &self.text[..point])?
+                    .only_member(self.routes.len() + index, fields, &step.name)?
             && let Value { raw, parts, .. } = fields.value(member)
             && let Raw::Json(text) | Raw::Cell { text, .. } = raw
             && text.starts_with('{')
         {
-            let rest = self.rest.get_or_insert_with(|| {
-                Path::new(&self.text[point + 1..], self.tolerance, self.learns).into()
-            });
+            let paths = step
+                .paths
+                .get_or_insert_with(|| Paths::new(&step.rests, self.tolerance, self.learns).into());
             if !parts.is_empty() {
-                return rest.find(&Fields::Object(parts), clash);
+                return paths.find(rest, &Fields::Object(parts), clash);
             }
             let inner = Fields::Object(Parts::of_object(text, &mut self.nodes)?);
-            return Ok(rest.find(&inner, clash)?.map(|value| value.raw.into()));
+            return Ok(paths
+                .find(rest, &inner, clash)?
+                .map(|value| value.raw.into()));
         }
-        let member = self.binding.only_member(WHOLE, fields, &self.text)?;
+        let member = self.binding.only_member(path, fields, whole)?;
         Ok(member.map(|member| fields.value(member)))
+    }
+}
+
+impl Path {
+    pub fn new(text: &str, tolerance: Tolerance, learns: bool) -> Path {
+        Path {
+            text: text.to_owned(),
+            paths: Paths::new(&[text.to_owned()], tolerance, learns),
+        }
+    }
+
+    pub fn start_file(&mut self) {
+        self.paths.start_file();
     }
 
     /// The value that the setting `key` needs in every record, although it may be empty.
@@ -83,7 +148,8 @@ impl Path {
         key: &str,
         clash: &Clash,
     ) -> Result<Value<'r, 't>, Phrase> {
-        self.find(fields, clash)?.ok_or_else(|| {
+        self.paths.start_record();
+        self.paths.find(0, fields, clash)?.ok_or_else(|| {
             let (name, found) = (cited(&self.text), listed(&fields.members()));
             phrase!(
                 "there is no field {name} for {}; the record has {found}",

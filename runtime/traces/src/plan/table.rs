@@ -2,7 +2,7 @@
 
 use super::Column;
 use super::binding::{Binding, Tolerance, Wanted};
-use super::path::Path;
+use super::path::Paths;
 use super::spellings::Clash;
 use super::target::Target;
 use crate::records::fields::{Fields, Value};
@@ -17,6 +17,7 @@ pub struct Table {
     pub columns: Vec<Column>,
     pub(crate) fills: Vec<Fill>,
     pub(super) binding: RefCell<Binding>,
+    paths: RefCell<Paths>,
     /// For an object that the reader has not scanned, such as one in a cell.
     pub nodes: RefCell<Vec<Node>>,
     /// Whether the present file has given it a record.
@@ -28,8 +29,8 @@ pub struct Table {
 /// How a field gets its bytes.
 pub(crate) struct Fill {
     pub target: Target,
-    /// Set if an option names a path, which is tried if no member has that very name.
-    path: Option<RefCell<Path>>,
+    /// If an option names a path: its index. It is tried if no member has that very name.
+    path: Option<usize>,
     /// Set once a record has left the field out.
     pub default: OnceCell<EncodedDefault>,
 }
@@ -46,6 +47,7 @@ pub(crate) struct Bound<'b, 'r, 't> {
     binding: RefMut<'b, Binding>,
     pub fields: &'b Fields<'r, 't>,
     clash: &'b Clash,
+    has_followed_path: Cell<bool>,
 }
 
 impl Table {
@@ -60,20 +62,23 @@ impl Table {
             Some(source) => Wanted::named_or_numbered(source, Tolerance::Case),
             None => Wanted::named(&column.name, Tolerance::CaseAndPunctuation),
         });
+        let mut paths = Vec::new();
         let fills = types
             .fields(record)
             .iter()
             .zip(&columns)
             .map(|(field, column)| {
                 let path = column.source.as_ref().filter(|source| source.contains('.'));
+                paths.extend(path.cloned());
                 Fill {
                     target: Target::of(types, field.ty),
-                    path: path.map(|path| Path::new(path, Tolerance::Nothing, learns).into()),
+                    path: path.map(|_| paths.len() - 1),
                     default: OnceCell::new(),
                 }
             });
         Table {
             fills: fills.collect(),
+            paths: Paths::new(&paths, Tolerance::Nothing, learns).into(),
             binding: Binding::new(wanted.collect(), learns).into(),
             columns,
             nodes: RefCell::default(),
@@ -87,9 +92,7 @@ impl Table {
         self.has_rows.set(false);
         self.was_used.set(false);
         self.columns.iter().for_each(Column::start_file);
-        for path in self.fills.iter().flat_map(|fill| &fill.path) {
-            path.borrow_mut().start_file();
-        }
+        self.paths.borrow_mut().start_file();
     }
 
     #[inline]
@@ -114,6 +117,7 @@ impl Table {
             binding,
             fields,
             clash,
+            has_followed_path: Cell::new(false),
         })
     }
 
@@ -156,10 +160,14 @@ impl<'r, 't> Bound<'_, 'r, 't> {
 
     /// The value at the end of a field's path, if it has one.
     pub(crate) fn nested_value(&self, field: usize) -> Result<Option<Value<'r, 't>>, String> {
-        let Some(path) = &self.table.fills[field].path else {
+        let Some(path) = self.table.fills[field].path else {
             return Ok(None);
         };
-        let value = path.borrow_mut().find(self.fields, self.clash)?;
+        let mut paths = self.table.paths.borrow_mut();
+        if !self.has_followed_path.replace(true) {
+            paths.start_record();
+        }
+        let value = paths.find(path, self.fields, self.clash)?;
         self.table.columns[field]
             .is_in_file
             .update(|was| was || value.is_some());

@@ -177,7 +177,11 @@ fn two_commands_at_once_count_as_one_after_the_other() {
                 [first, start(pair[1])].map(|mut child| child.wait().unwrap().success());
             // An undo that comes just after another's commit finishes that one, so both succeed with one effect.
             let is_same_undo = pair == ["history undo 3"; 2] && successes == [true; 2];
-            let successes = if is_same_undo { [true, false] } else { successes };
+            let successes = if is_same_undo {
+                [true, false]
+            } else {
+                successes
+            };
             assert!(
                 serial.contains(&(successes, desk.saved_cents())),
                 "{pair:?}: {successes:?}"

@@ -42,6 +42,7 @@ pub struct Budgeted<'p> {
     comparison: Comparison<'p>,
     effort: Effort,
     tally: Tally,
+    initial_values: Option<Verdict>,
 }
 
 impl<'p> Budgeted<'p> {
@@ -51,12 +52,23 @@ impl<'p> Budgeted<'p> {
             comparison: Comparison::new(builds, options),
             effort,
             tally: Tally::default(),
+            initial_values: None,
         }
+    }
+
+    /// The comparison of another run with the same options.
+    pub(crate) fn restarted(mut self) -> Budgeted<'p> {
+        self.comparison.forget_work();
+        self.tally = Tally::default();
+        self
     }
 
     /// See [`Comparison::initial_values`].
     pub(crate) fn initial_values(&mut self) -> Result<(), String> {
-        self.tally.add(self.comparison.initial_values())
+        let verdict = self
+            .initial_values
+            .get_or_insert_with(|| self.comparison.initial_values());
+        self.tally.add(verdict.clone())
     }
 
     /// See [`Comparison::step`].

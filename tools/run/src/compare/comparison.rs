@@ -168,6 +168,10 @@ impl<'p> Comparison<'p> {
         self.work
     }
 
+    pub(crate) fn forget_work(&mut self) {
+        self.work = 0;
+    }
+
     fn start(&self, room: Room, answers: Answers) -> Option<Pair> {
         let mut generous = self.options.clone();
         let mut own = self.options.clone();

@@ -132,7 +132,7 @@ impl Pair {
         work: &mut u64,
     ) -> Trial {
         let [optimised, unoptimised] = self.processes.each_mut().map(|process| {
-            trial::load(process, state);
+            process.load_words(state);
             let result = run(process, step);
             *work += state.len() as u64 / 4 + process.instructions_used();
             result

@@ -109,7 +109,7 @@ impl<'p> Trial<'p> {
     }
 
     pub(super) fn restore(&mut self, saved: &Saved) {
-        trial::load(&mut self.process, &saved.words);
+        self.process.load_words(&saved.words);
         (self.timers, self.time) = (saved.timers.clone(), saved.time);
     }
 

@@ -8,6 +8,7 @@ use pasc_job::machine::{Machines, ended};
 use pasc_job::schedule::Schedule;
 use pasc_traces::json::{self, Style};
 use pasc_traces::literal::{literal, text};
+use pasc_traces::spelling::times::write_for_people;
 use pasc_traces::{brief, shown};
 use pasc_vm::frame::Frame;
 use pasc_vm::program::{HandlerKind, TimerId};
@@ -19,6 +20,7 @@ use std::path::Path;
 
 /// A snapshot names a longer input without its body, which the trace has.
 const MAX_BODY_BYTES: usize = 1000;
+const USUAL_LINE_BYTES: usize = 256;
 
 enum Content<'f> {
     Start,
@@ -134,23 +136,25 @@ impl PresentInput for Schedule<'_> {
         } else {
             Kind::Event
         };
-        let mut line = format!("{{\"{}\": {{", kind.key());
+        let mut line = String::with_capacity(USUAL_LINE_BYTES);
+        line.extend(["{\"", kind.key(), "\": {"]);
         let add_text = |key: &str, value: &str, line: &mut String| {
             line.extend(["\"", key, "\": "]);
             json::quote(value, line);
             line.push_str(", ");
         };
         let add_value = |key: &str, ty: TypeId, bytes: &[u8], line: &mut String| {
-            let mut value = String::new();
+            let mut value = String::with_capacity(2 * bytes.len().min(MAX_BODY_BYTES));
             if bytes.len() <= MAX_BODY_BYTES
-                && json::write_body(Style::Plain, types, ty, bytes, &mut value).is_some()
+                && json::write_body(Style::Snapshot, types, ty, bytes, &mut value).is_some()
             {
                 line.extend(["\"", key, "\": ", &value, ", "]);
             }
         };
-        // Writing to a String cannot fail.
         if self.input.fired_until.is_some() {
-            let _ = write!(line, "\"at\": {}, ", self.input.record.time);
+            let mut time = String::new();
+            write_for_people(self.input.record.time.cast_signed(), &mut time);
+            add_text("at", &time, &mut line);
         }
         if self.members.len() > 1 {
             add_text("to", whose.own, &mut line);

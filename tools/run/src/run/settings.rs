@@ -17,7 +17,7 @@ pub(crate) fn reports(state: Option<StateForm>, stats: Option<StatsForm>) -> Rep
 pub enum StateForm {
     /// The whole state at the end of the run
     Final,
-    /// The whole state at the start, then every variable that changes
+    /// The whole state at the start, then what each input changes; of a map or set, only the entries
     Changes,
 }
 

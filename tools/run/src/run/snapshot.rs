@@ -5,19 +5,18 @@
 use super::input::PresentInput;
 use crate::snapshots::difference::Style;
 use crate::snapshots::expected::{
-    Cause, Difference, Exact, FORMAT, Failure, Header, Kind, Loose, Source, Verdict, readable_line,
-    split_checksum,
+    Cause, Difference, Exact, FORMAT, Failure, Header, Kind, Loose, Source, Verdict,
 };
 use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
 use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
 use pasc_console::target::{Target, protect_inputs};
-use pasc_host::sides::on_second_core;
+use pasc_host::sides::{on_second_core, twice};
 use pasc_job::options::words;
 use pasc_job::schedule::Schedule;
 use pasc_job::world::World;
-use pasc_traces::{Problem, Whose, inputs, invisible};
+use pasc_traces::{Problem, Whose, inputs, invisible, json, jsonl};
 use std::cell::RefCell;
 use std::path::Path;
 
@@ -202,8 +201,7 @@ impl<'a> Snapshot<'a> {
         schedule: &Schedule,
     ) -> Result<(), Failed> {
         self.event = None;
-        let program = schedule.whose().program;
-        let line = &self.write(|side| Ok(readable_line(program, &lines[side])))?;
+        let line = &self.write(|side| Ok(&lines[side]))?;
         self.compare(schedule, |comparison| match comparison {
             Comparison::Exact(exact) => exact.input(kind, line, schedule.cause()),
             _ => Ok(()),
@@ -216,19 +214,31 @@ impl<'a> Snapshot<'a> {
         })
     }
 
-    pub(super) fn output(&mut self, lines: [&str; 2], schedule: &Schedule) -> Result<(), Failed> {
+    pub(super) fn output(&mut self, frames: [&[u8]; 2], schedule: &Schedule) -> Result<(), Failed> {
         self.begin_effect(schedule)?;
-        // One new output would change the checksums of all later ones.
-        let bare = |side: usize| split_checksum(lines[side]).0;
-        let bare = if self.is_exact() {
-            let program = schedule.whose().program;
-            self.write(|side| Ok(readable_line(program, &bare(side))))?
-        } else {
-            bare(0)
+        let (whose, has_several) = (schedule.whose(), schedule.members.len() > 1);
+        let lines_as = |style| {
+            twice("an output", |side| {
+                Ok::<_, Failed>(jsonl::output_line_as(
+                    style,
+                    whose,
+                    frames[side],
+                    has_several,
+                ))
+            })
         };
+        let mut exact_lines = <[String; 2]>::default();
+        if self.is_exact() {
+            exact_lines = lines_as(json::Style::Snapshot)?;
+            self.write(|side| Ok(&exact_lines[side]))?;
+        }
+        let mut plain_lines = <[String; 2]>::default();
+        if matches!(self.comparison, Comparison::Loose(..)) {
+            plain_lines = lines_as(json::Style::Plain)?;
+        }
         self.compare(schedule, |comparison| match comparison {
-            Comparison::Exact(exact) => exact.output(&bare),
-            Comparison::Loose(loose, _) => loose.take(lines[0]),
+            Comparison::Exact(exact) => exact.output(exact_lines[0].trim_end()),
+            Comparison::Loose(loose, _) => loose.take(plain_lines[0].trim_end()),
             Comparison::None => Ok(()),
         })
     }
@@ -262,12 +272,16 @@ impl<'a> Snapshot<'a> {
     }
 
     /// `lines` makes the lines of a side. Returns those of the first side.
-    fn write(
+    fn write<T: AsRef<str>>(
         &mut self,
-        mut lines: impl FnMut(usize) -> Result<String, Failed> + Send,
-    ) -> Result<String, Failed> {
-        let written = |lines: &str| {
-            String::from_iter(lines.lines().map(|line| invisible::escaped(line) + "\n"))
+        mut lines: impl FnMut(usize) -> Result<T, Failed> + Send,
+    ) -> Result<T, Failed> {
+        let written = |lines: &T| {
+            let mut text = String::with_capacity(lines.as_ref().len() + 1);
+            for line in lines.as_ref().lines() {
+                text.extend([&invisible::escaped(line), "\n"]);
+            }
+            text
         };
         let compared = lines(0)?;
         if let Some(transcript) = self.settings.transcript {

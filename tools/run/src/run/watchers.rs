@@ -9,12 +9,10 @@ use crate::compare::{Builds, Comparison, Effort, Step, Tally, Verdict};
 use crate::snapshots::expected;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
-use pasc_host::guard::Damaged;
 use pasc_job::machine::Process;
 use pasc_job::plan::Plan;
 use pasc_job::schedule::Schedule;
 use pasc_job::world::{Rejection, Role, Watcher, World};
-use pasc_traces::jsonl;
 use pasc_vm::extension::observer;
 use pasc_vm::process::{Failure, Handled};
 use std::path::Path;
@@ -209,15 +207,10 @@ impl<'a> Watcher<'a> for Watchers<'a> {
     }
 
     fn output(&mut self, schedule: &Schedule, frames: [&[u8]; 2]) -> Result<(), Failed> {
-        let Some(snapshot) = &mut self.snapshot else {
-            return Ok(());
-        };
-        let whose = schedule.whose();
-        let has_several = schedule.members.len() > 1;
-        let lines = pasc_host::sides::twice("an output", |side| {
-            Ok::<_, Damaged>(jsonl::output_line(whose, frames[side], has_several))
-        })?;
-        snapshot.output(lines.each_ref().map(|line| line.trim_end()), schedule)
+        match &mut self.snapshot {
+            Some(snapshot) => snapshot.output(frames, schedule),
+            None => Ok(()),
+        }
     }
 
     fn after_input(&mut self, world: &mut World<'a>) -> Result<(), Failed> {

@@ -8,9 +8,11 @@ mod expect;
 mod own_messages;
 mod probes;
 mod runner;
+mod spares;
 mod steps;
 
 pub use runner::FailedTest;
+pub use spares::Spares;
 
 use crate::compare::{Budgeted, Builds, Effort, Tally};
 use pasc_console::exit::Code;
@@ -30,10 +32,11 @@ pub fn run_script(
     test: &Script,
     own: &str,
     modes: &[ModeName],
+    spares: &mut Spares,
 ) -> (&'static str, Option<FailedTest>) {
     let options = options(test, own);
     let run = |mode: &ModeName| {
-        let run = || Runner::run(program, test, &options, *mode, None);
+        let mut run = || Runner::run(program, test, &options, *mode, None, spares);
         let ran = if *mode == modes[0] {
             run()
         } else {
@@ -51,18 +54,25 @@ pub fn run_script(
 
 /// Runs a test, and compares each step that it reaches with the unoptimised build. The error is a difference between the
 /// builds; whether the test itself passes does not matter.
-pub fn compare(
-    builds: Builds,
+pub fn compare<'p>(
+    builds: Builds<'p>,
     test: &Script,
     own: &str,
     effort: Effort,
+    spares: &mut Spares<'p>,
 ) -> Result<Tally, FailedTest> {
     let options = options(test, own);
-    let mut compared = Budgeted::new(builds, &options, effort);
+    let mut compared = match spares.comparison.take() {
+        Some((others, earlier)) if spares::are_alike(&others, &options) => earlier.restarted(),
+        _ => Budgeted::new(builds, &options, effort),
+    };
     let (program, mode) = (builds.optimised(), ModeName::Plain);
-    match Runner::run(program, test, &options, mode, Some(&mut compared)) {
-        Err(failed) if compared.tally().has_differed() => Err(failed),
-        _ => Ok(compared.tally().clone()),
+    let ran = Runner::run(program, test, &options, mode, Some(&mut compared), spares);
+    let tally = compared.tally().clone();
+    spares.comparison = Some((options, compared));
+    match ran {
+        Err(failed) if tally.has_differed() => Err(failed),
+        _ => Ok(tally),
     }
 }
 

@@ -1,6 +1,6 @@
 //! One test on one process.
 
-use super::expect;
+use super::{Spares, expect};
 use crate::compare::{Budgeted, Step};
 use pasc_console::exit::Code;
 use pasc_host::config::ModeName;
@@ -83,6 +83,7 @@ impl<'a, 'p> Runner<'a, 'p> {
         options: &Options,
         mode: ModeName,
         mut compared: Option<&mut Budgeted<'p>>,
+        spares: &mut Spares,
     ) -> Result<(), FailedTest> {
         let own = options.own_address.as_str();
         let fail = |line| move |(code, text)| FailedTest { code, line, text };
@@ -90,8 +91,8 @@ impl<'a, 'p> Runner<'a, 'p> {
             let same = compared.initial_values();
             same.map_err(|report| fail(script.line)((Code::Found, report)))?;
         }
-        let mut process =
-            start(mode, Whose { program, own }, options, script).map_err(fail(script.line))?;
+        let mut process = start(mode, Whose { program, own }, options, script, spares)
+            .map_err(fail(script.line))?;
         let armed = process.vm.armed_timers().map_err(broken);
         let timers = Timers::new(&armed.map_err(fail(script.line))?);
         let mut runner = Runner {
@@ -121,7 +122,15 @@ impl<'a, 'p> Runner<'a, 'p> {
         runner
             .steps(&script.steps)
             .map_err(|(span, why)| fail(line(span.start))(why))?;
-        runner.handle_own(0).map_err(fail(script.line))
+        runner.handle_own(0).map_err(fail(script.line))?;
+        if script
+            .params
+            .iter()
+            .all(|(name, _)| !name.starts_with(FROM_MIGRATION))
+        {
+            spares.keep(mode, options, runner.process);
+        }
+        Ok(())
     }
 
     /// Checks the next output, and returns it.
@@ -385,6 +394,7 @@ fn start<'p>(
     whose: Whose<'p>,
     options: &'p Options,
     test: &Script,
+    spares: &mut Spares,
 ) -> Result<Process<'p>, (Code, String)> {
     let old = Vec::from_iter(
         test.params
@@ -392,7 +402,8 @@ fn start<'p>(
             .filter_map(|(name, value)| Some((name.strip_prefix(FROM_MIGRATION)?, value))),
     );
     let [(_, Value::Int(first)), values @ ..] = &old[..] else {
-        let started = Process::start(mode, whose, options)
+        let started = spares
+            .start(mode, whose, options)
             .map_err(|error| not_started("the process does not start", &error));
         return started.map_err(|failed| (failed.code, failed.text.to_string()));
     };

@@ -3,15 +3,16 @@
 mod layout;
 #[cfg(pasc_threaded)]
 pub(crate) mod quick;
+mod sorting;
+
+pub(crate) use sorting::sorted;
 
 use super::bytes;
 use super::halves::low;
-use super::sort::merge_sort;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::memory::{LANE, Memory, Role, at};
-use crate::program::types::{Kind, Type, TypeId, TypeTable};
-use crate::seam::touch;
+use crate::program::types::{Type, TypeId, TypeTable};
 use crate::values;
 use layout::{Header, SEGMENT};
 use std::cmp::Ordering;
@@ -395,58 +396,6 @@ pub(crate) fn join(
         }
     }
     bytes::new(memory, &joined)
-}
-
-/// A list in the arena with the elements in ascending order; equal ones keep theirs. `add` is [`push`] or [`borrow`].
-pub(crate) fn sorted<R: Role>(
-    memory: &mut Memory<R>,
-    ty: ListType,
-    list: u64,
-    add: fn(&mut Memory<R>, ListType, u64, u64) -> Result<(), Stop>,
-) -> Result<u64, Stop> {
-    let start = memory.scratch().len();
-    for index in 0..len(memory, list)? {
-        memory.charge(1)?;
-        let item = element(memory, ty, list, index)?;
-        memory.scratch().push(item);
-    }
-    let leading_integer = match (ty.types.kind(ty.element), ty.types.walk(ty.element)) {
-        (Some(Kind::Int), _) => Some(0),
-        (Some(Kind::InPlace), parts @ [first, ..]) if first.kind == Kind::Int => {
-            touch(first);
-            Some(parts.len() as u64)
-        }
-        _ => None,
-    };
-    let mut items = std::mem::take(memory.scratch());
-    let sorted = merge_sort::<Stop>(&mut items, start, |left, right| {
-        // A leading integer mostly decides. This costs the same fuel as the general comparison.
-        if let Some(parts) = leading_integer {
-            let order = memory
-                .read(left)?
-                .cast_signed()
-                .cmp(&memory.read(right)?.cast_signed());
-            if order.is_ne() {
-                memory.charge(COMPARE_FUEL)?;
-                memory.charge(parts)?;
-                return Ok(order.is_lt());
-            }
-        }
-        let left = values::value_at(memory, ty.types, ty.element, left)?;
-        let right = values::value_at(memory, ty.types, ty.element, right)?;
-        memory.charge(COMPARE_FUEL)?;
-        Ok(values::compare(memory, ty.types, ty.element, left, right)?.is_le())
-    });
-    *memory.scratch() = items;
-    sorted?;
-    let place = memory.alloc_arena(1)?;
-    for index in start..memory.scratch().len() {
-        let item = memory.scratch().get(index).copied().unwrap_or(0);
-        let item = values::value_at(memory, ty.types, ty.element, item)?;
-        add(memory, ty, place, item)?;
-    }
-    memory.scratch().truncate(start);
-    memory.read(place)
 }
 
 /// Compares two elements of a type.

@@ -10,7 +10,7 @@
 //! | span 1, lower half | the first entry |
 //! | node 0 | the number of its spans |
 //! | node 1 … | its spans, in order |
-//! | entry 0 | for a string key, its first eight bytes as a number, which decide most comparisons; else 0 |
+//! | entry 0 | a number that decides most comparisons: the first eight bytes of a string key, or the prefix of a key with parts; else 0 |
 //!
 //! All runs lie at the same depth, and none is empty. A change writes one word on each level, which keeps the log short.
 
@@ -20,8 +20,8 @@ use crate::base::trap::Trap;
 use crate::memory::{LINE_WORDS, Memory, Role, at, heap};
 use crate::program::types::Kind;
 use crate::seam::touch;
-use crate::values::bytes;
 use crate::values::halves::{high, low, pair, set_high, set_low, space, whole};
+use crate::values::{bytes, prefix};
 use std::cmp::Ordering;
 
 /// The most entries of a run.
@@ -64,9 +64,13 @@ fn entries_before(memory: &Memory<impl Role>, node: u64, end: u64) -> Result<u64
     (0..count).try_fold(0, |sum, index| Ok(sum + len(memory, span_at(node, index))?))
 }
 
-/// The first eight bytes of a string, as a number that sorts like them; 0 for other keys.
+/// A number that sorts like the key, or 0. A program without the mark leaves 0 in the entries of keys with parts.
 #[inline(always)]
 fn prefix(memory: &Memory<impl Role>, ty: MapType, key: u64) -> Result<u64, Stop> {
+    if ty.key_kind == Kind::InPlace && memory.work.compares_prefixes {
+        let [word] = prefix::of(memory, ty.types, (ty.key, ty.key_kind), key)?;
+        return Ok(word);
+    }
     let is_string = matches!(ty.key_kind, Kind::Bytes | Kind::Text | Kind::Address);
     let string = bytes::WordReader::new(memory, if is_string { key } else { 0 })?;
     if string.len() == 0 {

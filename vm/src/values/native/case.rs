@@ -44,7 +44,11 @@ fn any_upper<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Result<u64, S
     let text = charged_text(memory, words[0])?;
     let mut upper = String::with_capacity(text.len());
     for letter in text.chars() {
-        push_mapped(letter, &to_uppercase(letter), &mut upper);
+        if letter.is_ascii() {
+            upper.push(letter.to_ascii_uppercase());
+        } else {
+            push_mapped(letter, &to_uppercase(letter), &mut upper);
+        }
     }
     bytes::new(memory, upper.as_bytes())
 }
@@ -70,6 +74,7 @@ fn any_lower<R: Role>(memory: &mut Memory<'_, R>, words: Words) -> Result<u64, S
     let mut lower = String::with_capacity(text.len());
     for (at, letter) in text.char_indices() {
         match &word_ends {
+            _ if letter.is_ascii() => lower.push(letter.to_ascii_lowercase()),
             Some(ends) if letter == 'Σ' && ends.is_final(&text, at) => lower.push('ς'),
             _ => push_mapped(letter, &to_lowercase(letter), &mut lower),
         }

@@ -4,6 +4,7 @@
 //! memory and pays fuel by the size of what it reads and makes. Except in `usage.rs`,
 //! `failure.rs` and `extension.rs`, the result depends only on the arguments.
 
+mod calendar;
 mod case;
 mod counted;
 pub(crate) mod decimal;
@@ -20,6 +21,7 @@ pub(crate) mod quick;
 mod range;
 mod slices;
 mod string;
+mod text;
 mod usage;
 
 use crate::base::error::Stop;

@@ -272,12 +272,22 @@ fn take_files() -> io::Result<BTreeMap<String, Vec<u8>>> {
             } else if !entry.file_name().to_string_lossy().starts_with('.')
                 && !name.ends_with(".unfinished")
             {
-                files.insert(name.into_owned(), fs::read(&path).unwrap_or_default());
+                files.insert(name.into_owned(), content(&path));
             }
         }
     }
     fs::remove_dir_all(folder)?;
     Ok(files)
+}
+
+/// A history's copy is named after its content, and a fault in the compressor may find another way to write that.
+fn content(path: &std::path::Path) -> Vec<u8> {
+    let bytes = fs::read(path).unwrap_or_default();
+    let name = path.file_stem().unwrap_or_default().to_string_lossy();
+    match pasc_job::state::history::is_sound(&mut &bytes[..], &name) {
+        Ok(true) => b"a sound copy".to_vec(),
+        _ => bytes,
+    }
 }
 
 /// The line with which a failed run ends its stdout is no output.

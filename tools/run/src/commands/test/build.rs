@@ -3,7 +3,7 @@
 use crate::cli::mode::ModeName;
 use crate::compare::{Builds, Effort, Tally};
 use crate::load;
-use crate::test::{FailedTest, compare, run_script};
+use crate::test::{FailedTest, Spares, compare, run_script};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
 use pasc_lang::testing::{Extras, Script};
@@ -149,15 +149,21 @@ impl Build {
         builds.inspect_err(|why| note_not_compared(file, why)).ok()
     }
 
-    pub(super) fn run(&self, test: &Script, pair: Option<Builds>, settings: &Settings) -> Outcome {
+    pub(super) fn run<'p>(
+        &self,
+        test: &Script,
+        pair: Option<Builds<'p>>,
+        settings: &Settings,
+        spares: &mut Spares<'p>,
+    ) -> Outcome {
         let Settings {
             own, modes, effort, ..
         } = *settings;
         let ((mode, failed), observed) =
-            observer::collect(|| run_script(&self.tested.program, test, own, modes));
+            observer::collect(|| run_script(&self.tested.program, test, own, modes, spares));
         let compared = pair
             .zip(effort)
-            .map(|(pair, effort)| compare(pair, test, own, effort));
+            .map(|(pair, effort)| compare(pair, test, own, effort, spares));
         Outcome {
             mode,
             failed,

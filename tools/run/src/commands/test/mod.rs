@@ -20,6 +20,7 @@ use crate::coverage::Coverage;
 use crate::folder::Imports;
 use crate::load::{self, Loaded};
 use crate::project::{self, Shown};
+use crate::test::Spares;
 use build::{Build, Outcome, Settings};
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
@@ -259,16 +260,22 @@ impl Run<'_> {
             build.verify_once();
         }
         let pair = build.pair(source);
+        let mut spares = Spares::default();
         let (mut code, mut own_build) = (Code::Done, None);
         for (number, (test, line)) in tests {
             let since = Instant::now();
-            let mut outcome = build.run(test, pair, settings);
+            let mut outcome = build.run(test, pair, settings, &mut spares);
             if is_shared && !outcome.has_passed() {
                 let own = match own_build.take() {
                     Some(own) => own,
                     None => self.compile(path, source, settings)?,
                 };
-                outcome = own.run(own.tests_of(source)[number].0, own.pair(source), settings);
+                outcome = own.run(
+                    own.tests_of(source)[number].0,
+                    own.pair(source),
+                    settings,
+                    &mut Spares::default(),
+                );
                 own_build = Some(own);
             }
             let Outcome {

@@ -3,7 +3,7 @@
 use crate::cli::mode::ModeName;
 use crate::coverage::Coverage;
 use crate::load;
-use crate::test::{FailedTest, run_script};
+use crate::test::{FailedTest, Spares, run_script};
 use pasc_console::exit::{Code, Failed};
 use pasc_lang::testing::Extras;
 use pasc_lang::{Compiled, Diagnostic, SourceFile};
@@ -41,9 +41,16 @@ impl<'a> Rerun<'a> {
             })
             .ok()
         });
-        let again = built
-            .as_ref()
-            .and_then(|it| run_script(&it.program, &it.tests[test], self.own, modes).1);
+        let again = built.as_ref().and_then(|it| {
+            run_script(
+                &it.program,
+                &it.tests[test],
+                self.own,
+                modes,
+                &mut Spares::default(),
+            )
+            .1
+        });
         again
             .filter(|it| it.line == failed.line && failed.code == Code::Found)
             .unwrap_or(failed)
@@ -58,8 +65,15 @@ impl<'a> Rerun<'a> {
             })
             .map_err(|found| load::refused(&found, self.source))?;
         let ((), observed) = observer::collect(|| {
+            let mut spares = Spares::default();
             for test in built.tests.iter().filter(|it| it.name.contains(filter)) {
-                run_script(&built.program, test, self.own, &[ModeName::Plain]);
+                run_script(
+                    &built.program,
+                    test,
+                    self.own,
+                    &[ModeName::Plain],
+                    &mut spares,
+                );
             }
         });
         coverage.add(&built.program, &observed.reached);

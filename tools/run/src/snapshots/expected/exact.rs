@@ -183,7 +183,10 @@ impl<'p> Exact<'p> {
         if self.room_bytes.is_none() {
             return Ok(None);
         }
-        let line = json::parse(line).map_or_else(|_| line.to_owned(), |line| text_of(&line));
+        // Without any expected line, the spelling does not matter.
+        let has_no_rival = matches!(&self.expected[..], [only] if only.input.is_empty() && only.effects.is_empty());
+        let parsed = (!has_no_rival).then(|| json::parse(line).ok()).flatten();
+        let line = parsed.map_or_else(|| line.to_owned(), |line| text_of(&line));
         if !self.has_diverged {
             let next = self.source.peek()?.cloned();
             if next.is_some_and(|next| self.completed(next) == line) {

@@ -13,8 +13,7 @@ mod source;
 
 pub use exact::{Cause, Exact, Kind, Verdict};
 pub use failure::Failure;
-pub use format::readable_line;
 pub use header::{FORMAT, Header};
-pub use loose::{Loose, split_checksum};
+pub use loose::Loose;
 pub use report::Difference;
 pub use source::Source;

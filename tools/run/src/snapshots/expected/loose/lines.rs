@@ -105,7 +105,7 @@ impl<'p> Lines<'p> {
 }
 
 /// Splits the line of an output into the line without its checksum, and the checksum.
-pub fn split_checksum(line: &str) -> (String, Option<&str>) {
+pub(super) fn split_checksum(line: &str) -> (String, Option<&str>) {
     let parts = line
         .strip_suffix('}')
         .and_then(|it| it.rsplit_once(", \"crc\": "));

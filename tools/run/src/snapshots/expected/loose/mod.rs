@@ -6,7 +6,7 @@
 
 mod lines;
 
-pub use lines::split_checksum;
+use lines::split_checksum;
 
 use super::failure::Failure;
 use super::source::Source;
