@@ -1,5 +1,5 @@
 # Build from the root of the repository: docker build -f packaging/Dockerfile -t pasc .
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN cargo build --release --locked --bin pasc --no-default-features --features lua && packaging/stamp target/release/pasc

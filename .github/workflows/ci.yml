@@ -27,7 +27,7 @@ jobs:
     timeout-minutes: ${{ matrix.part == 'all' && 360 || 50 }}
     container:
       # The second tier installs Debian's packages, creates namespaces and traces processes.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -37,7 +37,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
+          node-version: 26
       - name: Install the tools
         run: |
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
@@ -57,5 +57,5 @@ jobs:
           persist-credentials: false
       - uses: EmbarkStudios/cargo-deny-action@v2
         with:
-          rust-version: "1.95.0"
+          rust-version: "1.100.1"
           command: check advisories

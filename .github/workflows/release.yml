@@ -43,7 +43,7 @@ jobs:
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
           curl --proto =https -fsS https://sh.rustup.rs | sh -s -- -y --profile minimal --default-toolchain none
           printf '%s\n' "$HOME/.cargo/bin" /opt/python/cp313-cp313/bin >>"$GITHUB_PATH"
-      - run: rustup default 1.95
+      - run: rustup default 1.100
       - run: packaging/dist
       - name: Check that the wheel has a tag that PyPI accepts
         if: matrix.image
@@ -69,7 +69,7 @@ jobs:
             optional: true
     runs-on: ${{ matrix.runner }}
     # cargo-deb asks Debian's tools for the package's dependencies.
-    container: rust:1.95-bookworm
+    container: rust:1.100-bookworm
     continue-on-error: ${{ matrix.optional == true }}
     timeout-minutes: 90
     steps:
@@ -93,8 +93,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v5
         with:
-          node-version: 20
-      - run: rustup default 1.95
+          node-version: 26
+      - run: rustup default 1.100
       - run: docs/site/build
       - uses: actions/upload-pages-artifact@v4
         with:

@@ -86,7 +86,8 @@ impl Text {
             .filter(|change| change.tag() != DiffTag::Equal);
         let edits = changes.map(|change| {
             let old = change.old_range();
-            let lines = diff.new_slices()[change.new_range()].concat();
+            let lines = change.new_range().map(|line| &diff.new_lookup()[line]);
+            let lines = String::from_iter(lines);
             let range = self.range(self.line_start(old.start)..self.line_start(old.end));
             TextEdit::new(range, lines.replace('\n', self.line_ending))
         });

@@ -137,7 +137,7 @@ fn outputs_state_and_records_of_every_example_are_the_same_in_every_mode_and_bui
         });
         let [outputs, records, state] = sums;
         insta::assert_snapshot!(
-            format!("{name}"),
+            name.to_string(),
             format!(
                 "outputs: {outputs}\nrecords: {records}\nstate: {state}\n\
                  handled, unhandled, refused, failed, sent: {:?}",

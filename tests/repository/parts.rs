@@ -11,10 +11,9 @@ const IGNORE: &str = concat!("#[", "ignore");
 const IGNORE_TRIAL: &str = concat!("with_ignored", "_flag");
 
 /// Scripts that are in no step of `tests/scripts.py`, after the file that starts them.
-const RUN_ELSEWHERE: [(&str, &[&str]); 9] = [
+const RUN_ELSEWHERE: [(&str, &[&str]); 8] = [
     (".ci/servers", &["tests/scripts.py"]),
     (".ci/run", &["docs/site/links.py"]),
-    (".ci/parts", &[".ci/scan-mir.py"]),
     ("docs/site/build", &["docs/site/stage.py"]),
     (
         "tests/services/payouts.py",

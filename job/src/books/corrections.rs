@@ -165,7 +165,7 @@ impl Corrector<'_> {
                 .learned
                 .as_ref()
                 .is_some_and(|it| (it.rows, it.sum) == (now.rows, now.sum));
-            let rows = Some(rows).filter(|_| now.rows < new.len() as u64);
+            let rows = (now.rows < new.len() as u64).then_some(rows);
             (!is_same).then(|| Version {
                 rows,
                 ..changed.kept.version.clone()

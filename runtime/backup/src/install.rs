@@ -228,7 +228,7 @@ impl<'e, 'p> Installer<'e, 'p> {
                 before_change()?;
             }
             offline.options = Some(SavedOptions {
-                source: Some(source.id()).filter(|_| !self.choices.rejoins),
+                source: (!self.choices.rejoins).then_some(source.id()),
                 ..SavedOptions::of(&plan.config, &plan.members)
             });
             let aside = self

@@ -62,7 +62,7 @@ impl Problem {
     }
 
     pub fn to_bytes(&self) -> Option<Vec<u8>> {
-        postcard::to_stdvec(self).ok()
+        postcard::to_vec(self).ok()
     }
 
     pub fn from_bytes(bytes: &[u8]) -> Option<Problem> {

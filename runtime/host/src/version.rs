@@ -72,7 +72,7 @@ impl Version {
             self.hash_key,
             self.random_seed,
         );
-        let mut bytes = postcard::to_stdvec(&stored).ok()?;
+        let mut bytes = postcard::to_vec(&stored).ok()?;
         bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
         Some(bytes)
     }

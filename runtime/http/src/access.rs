@@ -38,8 +38,9 @@ pub(crate) fn caller_name(name: &str, service: &str) -> Result<Name, String> {
 pub(crate) fn anonymous(bits: u128) -> Name {
     let digit = |nibble: u8| nibble + if nibble < 10 { b'0' } else { b'a' - 10 };
     let mut name = [b'~'; 33];
-    for (digits, byte) in name[1..].chunks_exact_mut(2).zip(bits.to_le_bytes()) {
-        digits.copy_from_slice(&[digit(byte % 16), digit(byte / 16)]);
+    let (pairs, _) = name[1..].as_chunks_mut::<2>();
+    for (pair, byte) in pairs.iter_mut().zip(bits.to_le_bytes()) {
+        *pair = [digit(byte % 16), digit(byte / 16)];
     }
     str::from_utf8(&name).unwrap_or_default().into()
 }

@@ -29,7 +29,9 @@ impl Drop for Serving<'_> {
 impl Health {
     pub(crate) fn serve(&self) -> Option<Serving<'_>> {
         self.serving.fetch_add(1, SeqCst);
-        Some(Serving(self)).filter(|_| !*self.is_stopping.borrow())
+        let serving = Serving(self);
+        let is_stopping = *self.is_stopping.borrow();
+        (!is_stopping).then_some(serving)
     }
 
     pub(crate) async fn stopping(&self) {

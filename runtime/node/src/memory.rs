@@ -67,7 +67,7 @@ pub fn is_exhausted() -> bool {
 
 /// Called every second. Returns whether anything was refused since the last call.
 pub(crate) fn tick() -> bool {
-    RECENCY.fetch_update(Relaxed, Relaxed, |ticks| ticks.checked_sub(1)) == Ok(RECENT_TICKS)
+    RECENCY.try_update(Relaxed, Relaxed, |ticks| ticks.checked_sub(1)) == Ok(RECENT_TICKS)
 }
 
 /// Counts a thread that could not start, and explains that.

@@ -36,7 +36,7 @@ pub fn introduction(program: &Program, sender: &str, destination: &str) -> Resul
     let subset = program.types.subset(&records);
     let (types, messages) = subset.map_err(|error| format!("{error:?}"))?;
     let introduced = Introduced { types, messages };
-    let body = postcard::to_stdvec(&introduced).map_err(|error| error.to_string())?;
+    let body = postcard::to_vec(&introduced).map_err(|error| error.to_string())?;
     let header = Header {
         fingerprint: INTRODUCTION,
         incarnation: 0,

@@ -96,6 +96,6 @@ impl Options {
             random_seed,
             records,
         );
-        postcard::to_stdvec(&all).ok().map(|bytes| crc32(&bytes))
+        postcard::to_vec(&all).ok().map(|bytes| crc32(&bytes))
     }
 }

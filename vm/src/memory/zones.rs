@@ -1,7 +1,6 @@
 //! The time zones that a lane has used. Lanes share none, so a flipped bit in one shows as a difference.
 
-use jiff::Timestamp;
-use jiff::tz::{Offset, TimeZone};
+use jiff::tz::TimeZone;
 
 /// A lane forgets its zones once it has this many.
 const MAX_ZONES: usize = 512;
@@ -32,14 +31,5 @@ fn parse(rules: &[u8]) -> Option<TimeZone> {
     if rules.contains(&0) {
         return TimeZone::tzif("", rules).ok();
     }
-    let zone = TimeZone::posix(str::from_utf8(rules).ok()?).ok()?;
-    (!changes_at_new_year(&zone)).then_some(zone)
-}
-
-/// The library keeps each change of a rule within its year, and so gives wrong offsets if one belongs to the next or the last.
-fn changes_at_new_year(zone: &TimeZone) -> bool {
-    // The days of the week repeat after 28 years.
-    let changes = zone.following(Timestamp::UNIX_EPOCH).take(2 * 28);
-    let mut days = changes.map(|change| Offset::UTC.to_datetime(change.timestamp()));
-    days.any(|day| matches!((day.month(), day.day()), (1, 1) | (12, 31)))
+    TimeZone::posix(str::from_utf8(rules).ok()?).ok()
 }

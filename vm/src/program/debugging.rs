@@ -21,7 +21,7 @@ impl Site {
     pub fn encode(label: String, types: &TypeTable, ty: Option<TypeId>) -> Vec<u8> {
         let subset = ty.and_then(|ty| types.subset(&[ty]).ok());
         let ty = subset.map(|(types, ids)| (types, ids[0]));
-        postcard::to_stdvec(&Site { label, ty }).unwrap_or_default()
+        postcard::to_vec(&Site { label, ty }).unwrap_or_default()
     }
 
     pub fn decode(bytes: &[u8]) -> Option<Site> {

@@ -59,7 +59,7 @@ pub enum FileError {
 
 /// The bytes of a program file. Fails only if the host has no memory.
 pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
-    let tables = postcard::to_stdvec(program).map_err(|_| FileError::Tables)?;
+    let tables = postcard::to_vec(program).map_err(|_| FileError::Tables)?;
     let mut bytes = Vec::with_capacity(tables.len() + 12);
     bytes.extend(MAGIC);
     let is_recent = program.calls(Native::FailWith)

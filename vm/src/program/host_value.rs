@@ -373,8 +373,8 @@ mod tests {
                 Value::Record(vec![value, Value::Bool(true)])
             })
         };
-        let round_trip = |value: &Value| -> Result<Value, postcard::Error> {
-            postcard::from_bytes(&postcard::to_stdvec(value).unwrap())
+        let round_trip = |value: &Value| -> Result<Value, _> {
+            postcard::from_bytes(&postcard::to_vec(value).unwrap())
         };
         let deepest = nested(MAX_TYPE_DEPTH);
         assert_eq!(round_trip(&deepest), Ok(deepest));

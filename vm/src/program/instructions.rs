@@ -390,7 +390,7 @@ macro_rules! generate {
             }
 
             /// The operands in the table's order.
-            pub fn operands(self) -> SmallVec<[Operand; 4]> {
+            pub fn operands(self) -> SmallVec<Operand, 4> {
                 match self {
                     $(Instruction::$name { $($field),* } => {
                         SmallVec::from_iter([$(Operand {

@@ -329,7 +329,7 @@ impl Program {
             messages, timers, handlers, functions, packings, constants, code, lifetime,
         );
         // Writing to memory cannot fail; the empty encoding is no program's.
-        let bytes = postcard::to_stdvec(&(tables, rest, Debug::default()));
+        let bytes = postcard::to_vec(&(tables, rest, Debug::default()));
         crate::program::types::hash_bytes(&bytes.unwrap_or_default())
     }
 
@@ -557,7 +557,7 @@ mod tests {
             .expect("a record without fields");
         let mut program = program(types, record);
         (program.constants, program.code) = (vec![1, 2], vec![3, u64::MAX]);
-        let encoded = postcard::to_stdvec(&program).expect("memory");
+        let encoded = postcard::to_vec(&program).expect("memory");
         let (_, without_digest) = encoded.split_last().expect("it is not empty");
         let identity = crate::program::types::hash_bytes(without_digest);
         assert_eq!(program.identity(), identity);

@@ -120,7 +120,7 @@ impl Lineage {
     /// Fails only without memory.
     pub(super) fn to_bytes(&self) -> Vec<u8> {
         let changes = (CHANGES_FORMAT, &self.changed, &self.dropped);
-        postcard::to_stdvec(&(self, changes, CASE_FORMAT, self.case)).unwrap_or_default()
+        postcard::to_vec(&(self, changes, CASE_FORMAT, self.case)).unwrap_or_default()
     }
 
     pub(super) fn from_bytes(bytes: &[u8]) -> Option<Lineage> {
@@ -249,7 +249,7 @@ mod tests {
         };
         let case = |bytes: &[u8]| Lineage::from_bytes(bytes).map(|it| it.case);
         assert_eq!(case(&lineage.to_bytes()), Some(LetterCase::Unicode));
-        let short = postcard::to_stdvec(&lineage).unwrap_or_default();
+        let short = postcard::to_vec(&lineage).unwrap_or_default();
         assert_eq!(case(&short), Some(LetterCase::Unknown));
         let with_changes = [&short[..], &[CHANGES_FORMAT, 0, 0]].concat();
         assert_eq!(case(&with_changes), Some(LetterCase::Unknown));

@@ -57,7 +57,7 @@ impl Schema {
 
     /// Its bytes in a snapshot. Fails only without memory.
     pub(crate) fn to_bytes(&self) -> Vec<u8> {
-        let types = postcard::to_stdvec(&(self, FORMAT)).unwrap_or_default();
+        let types = postcard::to_vec(&(self, FORMAT)).unwrap_or_default();
         [types, self.lineage().to_bytes()].concat()
     }
 

@@ -147,7 +147,7 @@ fn first_and_last_line(source: &Source, contents: &Contents) -> Result<(String, 
     }
     let header = Header {
         migrations: ancestry.migrations_in_effect(),
-        time: Some(contents.time()).filter(|_| !uses_std_service(schema)),
+        time: (!uses_std_service(schema)).then_some(contents.time()),
         timers_set: contents.timers_set(),
         is_service: is_own_variable(schema.variables(), module::VERSION),
         ancestry: Some(ancestry),

@@ -98,7 +98,7 @@ impl Plan {
 fn create(path: &Path, content: &[u8]) -> io::Result<()> {
     let directory = path
         .parent()
-        .filter(|it| *it != "")
+        .filter(|it| !it.is_empty())
         .unwrap_or(Path::new("."))
         .to_owned();
     pasc_node::create_directory(&directory)?;

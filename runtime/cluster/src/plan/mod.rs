@@ -99,7 +99,7 @@ impl Plan {
             .collect::<Result<Vec<_>, _>>()
             .map_err(io::Error::other)?;
         let config = toml::to_string(&self.config).map_err(io::Error::other)?;
-        let mut bytes = postcard::to_stdvec(&(
+        let mut bytes = postcard::to_vec(&(
             self.path.as_os_str(),
             config,
             programs,

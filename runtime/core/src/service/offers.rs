@@ -30,7 +30,7 @@ pub fn describe_offer(origin: &Origin) -> Vec<(String, u64)> {
     ];
     for (name, value) in &version.params {
         // A parameter can be a secret, so only a few bits of its hash leave the node.
-        let hash = crc32fast::hash(&postcard::to_stdvec(value).unwrap_or_default()) as u16;
+        let hash = crc32fast::hash(&postcard::to_vec(value).unwrap_or_default()) as u16;
         parts.push((format!("the parameter `{name}`"), hash.into()));
     }
     for (name, default, ..) in Limits::TABLE {

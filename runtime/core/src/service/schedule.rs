@@ -154,7 +154,7 @@ impl Schedule {
     }
 
     fn encoded_failures(&self) -> Vec<u8> {
-        postcard::to_stdvec(&self.failures).unwrap_or_default()
+        postcard::to_vec(&self.failures).unwrap_or_default()
     }
 
     /// Starts a new round at once for the timers that wait for room. Returns the notes on failures for the state.

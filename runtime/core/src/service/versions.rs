@@ -30,7 +30,7 @@ pub fn offered_version(origin: &Origin) -> Option<Version> {
     );
     // Members on different builds of pasc may compute different ids. They then keep the active version until all run the same build.
     let mut hasher = DefaultHasher::new();
-    hasher.write(&postcard::to_stdvec(&identity).ok()?);
+    hasher.write(&postcard::to_vec(&identity).ok()?);
     Some(Version {
         id: hasher.finish() >> 16 | 1,
         revision: Revision::LATEST,

@@ -131,7 +131,8 @@ impl Expected {
         }
         if let Some(date) = rest.strip_prefix(b"\r\ndate: ") {
             let (date, after) = date.split_first_chunk::<DATE_BYTES>()?;
-            rest = Some(after).filter(|_| date.iter().all(|byte| (b' '..=b'~').contains(byte)))?;
+            let is_printable = date.iter().all(|byte| (b' '..=b'~').contains(byte));
+            rest = is_printable.then_some(after)?;
         }
         let has_length = self.status != StatusCode::NO_CONTENT && length == self.body.len();
         (has_length && rest == END_OF_HEAD).then_some(())

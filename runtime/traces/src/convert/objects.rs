@@ -50,7 +50,7 @@ impl Typed<'_> {
         mut entries: A,
     ) -> Result<Outcome, A::Error> {
         let start = self.out.len();
-        let mut found: SmallVec<[Option<Range<usize>>; 8]> = SmallVec::new();
+        let mut found: SmallVec<Option<Range<usize>>, 8> = SmallVec::new();
         found.resize(fields.len(), None);
         // The mismatch of the field that is declared first.
         let mut first: Option<(usize, Mismatch)> = None;
@@ -120,7 +120,7 @@ impl Typed<'_> {
             .map(|word| i64::from_le_bytes(*word));
         match (
             types.get(self.ty),
-            &SmallVec::<[i64; 3]>::from_iter(words.take(3))[..],
+            &SmallVec::<i64, 3>::from_iter(words.take(3))[..],
         ) {
             (Some(ty), &[year, month, day])
                 if is_date(types, ty) && dates::valid([year, month, day]).is_none() =>

@@ -85,7 +85,7 @@ pub struct Codec<'p> {
     /// The last record's time.
     pub time: Time,
     /// The last number of each sender.
-    numbers: HashMap<SmallVec<[u8; 16]>, u64, foldhash::fast::RandomState>,
+    numbers: HashMap<SmallVec<u8, 16>, u64, foldhash::fast::RandomState>,
     /// The messages that are marked as `open`.
     open: Vec<TypeId>,
     /// Room for the body of a line.
@@ -193,7 +193,7 @@ impl<'p> Codec<'p> {
             None => {
                 _ = self
                     .numbers
-                    .insert(SmallVec::from_slice(header.sender), header.number)
+                    .insert(SmallVec::from(header.sender), header.number)
             }
         }
         self.ordinal = ordinal;
@@ -241,7 +241,7 @@ impl<'p> Codec<'p> {
                 Some(last) => *last = number,
                 None => drop(
                     self.numbers
-                        .insert(SmallVec::from_slice(sender.as_bytes()), number),
+                        .insert(SmallVec::from(sender.as_bytes()), number),
                 ),
             }
         }

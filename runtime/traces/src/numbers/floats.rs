@@ -3,7 +3,7 @@
 //! The text must lie between the midpoints to the float's two neighbours. All three are scaled to integers, so neither a table nor the
 //! processor's rounding mode plays a part.
 
-use smallvec::{SmallVec, smallvec};
+use smallvec::SmallVec;
 use std::cmp::Ordering;
 
 /// No midpoint has more significant digits, so later ones can only break a tie.
@@ -65,7 +65,7 @@ struct Decimal {
 impl Decimal {
     fn read(text: &[u8]) -> Option<Decimal> {
         let mut decimal = Decimal {
-            digits: Natural(smallvec![0]),
+            digits: Natural(SmallVec::from([0])),
             count: 0,
             exponent: 0,
             has_more: false,
@@ -124,7 +124,7 @@ impl Decimal {
                 .cmp(&(u128::from(2 * mantissa + 1) * u128::from(fives)));
         }
         let own = self.digits.clone().scaled(twos, self.exponent);
-        let midpoint = Natural(smallvec![2 * mantissa + 1]).scaled(-twos, -self.exponent);
+        let midpoint = Natural(SmallVec::from([2 * mantissa + 1])).scaled(-twos, -self.exponent);
         own.compare(&midpoint).then(self.has_more.cmp(&false))
     }
 }
@@ -149,7 +149,7 @@ fn read_exponent(text: &[u8]) -> Option<i64> {
 
 /// An integer of any size, lowest word first.
 #[derive(Clone)]
-struct Natural(SmallVec<[u64; 4]>);
+struct Natural(SmallVec<u64, 4>);
 
 impl Natural {
     fn multiply_and_add(&mut self, factor: u64, mut carry: u64) {

@@ -13,7 +13,7 @@ impl Block {
     #[inline]
     pub fn of(bytes: &[u8]) -> Block {
         match bytes.first_chunk() {
-            Some(block) => Block(u8x16::new(*block)),
+            Some(block) => Block(u8x16::from_array(*block)),
             None => Block::padded(bytes),
         }
     }
@@ -22,15 +22,12 @@ impl Block {
     fn padded(bytes: &[u8]) -> Block {
         let mut block = [b'\n'; BLOCK_BYTES];
         block[..bytes.len()].copy_from_slice(bytes);
-        Block(u8x16::new(block))
+        Block(u8x16::from_array(block))
     }
 
     #[inline]
     pub fn equal_to(self, byte: u8) -> u32 {
-        self.0
-            .cmp_eq(u8x16::splat(byte))
-            .move_mask()
-            .cast_unsigned()
+        self.0.simd_eq(u8x16::splat(byte)).to_bitmask()
     }
 
     /// The bytes at which the plain text of a JSON string stops.
@@ -42,10 +39,6 @@ impl Block {
 
     #[inline]
     fn at_most(self, byte: u8) -> u32 {
-        self.0
-            .min(u8x16::splat(byte))
-            .cmp_eq(self.0)
-            .move_mask()
-            .cast_unsigned()
+        self.0.min(u8x16::splat(byte)).simd_eq(self.0).to_bitmask()
     }
 }

@@ -96,7 +96,7 @@ impl DateFormat {
         }
         // Every part of a time can be 1 or 11.
         let as_one = |byte: u8| if byte.is_ascii_digit() { b'1' } else { byte };
-        let ones = SmallVec::<[u8; 64]>::from_iter(text.bytes().map(as_one));
+        let ones = SmallVec::<u8, 64>::from_iter(text.bytes().map(as_one));
         match str::from_utf8(&ones).ok().and_then(|ones| self.parts(ones)) {
             Some(_) => Err(Unreadable::OtherFormat),
             None => Ok(None),

@@ -234,13 +234,13 @@ impl<'t> Number<'t> {
     }
 
     fn any_float_size(&self) -> Result<f64, Unreadable> {
-        let mut bytes = SmallVec::<[u8; 32]>::from_iter(self.digits());
+        let mut bytes = SmallVec::<u8, 32>::from_iter(self.digits());
         let length = bytes.len();
         let mut exponent = itoa::Buffer::new();
         let exponent = exponent.format(self.last_place());
         confirm(numbers::int(exponent) == Some(self.last_place()));
         bytes.push(b'e');
-        bytes.extend_from_slice(exponent.as_bytes());
+        bytes.extend(exponent.as_bytes());
         let text = str::from_utf8(&bytes).map_err(|_| Unreadable::NotNumber)?;
         let size = numbers::float(text).ok_or(Unreadable::TooLarge)?.get();
         let digits = text[..length].trim_start_matches('0');

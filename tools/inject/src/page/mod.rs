@@ -12,6 +12,8 @@ use crate::framework::numbers::{grouped, percent, several, share, short};
 use crate::framework::outcome::{Counts, Outcome};
 use crate::report::{Report, Shown};
 use crate::setup::workload::Workload;
+use minijinja::syntax::SyntaxConfig;
+use minijinja::value::Serde;
 use minijinja::{Environment, UndefinedBehavior, Value, context};
 use std::fmt::{self, Write};
 use tables::mix;
@@ -62,7 +64,7 @@ fn summary(workload: &Workload, report: &Report, command: &str) -> Value {
             change => shown.fault.splitn(3, ':').last(),
             place => workload.module_line(shown.line).unwrap_or_else(|| format!("line {}", shown.line)),
             command => report.replay_command(command, &shown.fault),
-            ..Value::from_serialize(shown)
+            ..Serde(shown)
         }
     };
     let in_tables: u64 = report.by_line.values().map(Counts::total).sum();
@@ -76,7 +78,7 @@ fn summary(workload: &Workload, report: &Report, command: &str) -> Value {
         untouched => report.injected.saturating_sub(in_tables),
         silent => Value::from_iter(report.sdc_list.iter().map(silent)),
         listed => report.sdc_list.iter().map(|shown| shown.weight).sum::<u64>(),
-        ..Value::from_serialize(report)
+        ..Serde(report)
     }
 }
 
@@ -105,9 +107,12 @@ fn bar_width(share: f64, decades: u32) -> f64 {
 /// The template engine, with the filters and functions that the template uses.
 fn environment() -> Environment<'static> {
     let mut environment = Environment::new();
-    environment.set_trim_blocks(true);
-    environment.set_lstrip_blocks(true);
-    environment.set_keep_trailing_newline(true);
+    let syntax = SyntaxConfig::builder()
+        .trim_blocks(true)
+        .lstrip_blocks(true)
+        .keep_trailing_newline(true)
+        .build();
+    environment.set_syntax(syntax.expect("the delimiters are the default ones"));
     environment.set_undefined_behavior(UndefinedBehavior::SemiStrict);
     environment.set_formatter(|out, _, value| match value.is_safe() {
         true => Ok(write!(out, "{value}")?),

@@ -43,10 +43,10 @@ pub(super) fn map(report: &Report, groups: &[Group]) -> Value {
     let place = |name: &&str| {
         let counts = report.by_place.get(*name).copied().unwrap_or_default();
         let bits = report.by_place_bit.get(*name).map(cells);
-        context! { name, mix => mix(&counts), bits }
+        context! { name => *name, mix => mix(&counts), bits }
     };
     let groups = groups.iter().map(|(heading, names)| {
-        context! { heading, places => Value::from_iter(names.iter().map(place)) }
+        context! { heading => *heading, places => Value::from_iter(names.iter().map(place)) }
     });
     context! {
         width,

@@ -4,6 +4,7 @@ use super::labels::STEPS;
 use crate::framework::outcome::{Counts, Outcome};
 use crate::report::Report;
 use crate::setup::workload::Workload;
+use minijinja::value::Serde;
 use minijinja::{Value, context};
 use serde::Serialize;
 use std::collections::{BTreeMap, BTreeSet};
@@ -46,7 +47,7 @@ pub(super) fn steps(reports: &[Report]) -> Value {
 
 fn row<K: Ord + Serialize>(reports: &[Report], table: Table<K>, key: &K) -> Value {
     let cell = |report| mix(table(report).get(key).unwrap_or(&Counts::default()));
-    context! { key, cells => Value::from_iter(reports.iter().map(cell)) }
+    context! { key => Serde(key), cells => Value::from_iter(reports.iter().map(cell)) }
 }
 
 /// The rows of the source listing, from line 0 on. A folded row has only `first` and `last`.
@@ -69,7 +70,9 @@ pub(super) fn lines(workload: &Workload, reports: &[Report]) -> Vec<Value> {
             continue;
         }
         for (line, text) in run {
-            rows.push(context! { text, label => label(*line), ..row(reports, table, line) });
+            rows.push(
+                context! { text => *text, label => label(*line), ..row(reports, table, line) },
+            );
         }
     }
     rows

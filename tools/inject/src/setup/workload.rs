@@ -62,12 +62,12 @@ impl Workload {
             return Err(CampaignError::NoInputs);
         }
         let start = |error: &dyn fmt::Display| CampaignError::Start(error.to_string());
-        let bytes = postcard::to_stdvec(program).map_err(|error| start(&error))?;
+        let bytes = postcard::to_vec(program).map_err(|error| start(&error))?;
         let program: probed::Program =
             postcard::from_bytes(&bytes).map_err(|error| start(&error))?;
         let mut own = probed::process::Options::reproducible(&options.own_address);
         for (name, value) in &options.params {
-            let bytes = postcard::to_stdvec(value).map_err(|error| start(&error))?;
+            let bytes = postcard::to_vec(value).map_err(|error| start(&error))?;
             let value = postcard::from_bytes(&bytes).map_err(|error| start(&error))?;
             own.params.push((name.clone(), value));
         }
@@ -140,7 +140,7 @@ impl Workload {
     /// Tells this workload from others in a resume file.
     pub(crate) fn checksum(&self) -> u32 {
         let mut crc = crc32fast::Hasher::new();
-        crc.update(&postcard::to_stdvec(&self.program).unwrap_or_default());
+        crc.update(&postcard::to_vec(&self.program).unwrap_or_default());
         crc.update(format!("{:?}", self.options).as_bytes());
         if let Some(old_damage) = &self.old_damage {
             crc.update(format!("{old_damage:?}").as_bytes());

@@ -100,8 +100,7 @@ fn nothing_wrong_leaves_two_cores_if_one_always_miscalculates() {
     let own = ["mixed", "containers"].into_iter().map(own_program_parts);
     let (mut tried, mut fool_one_core) = (BTreeSet::new(), BTreeSet::new());
     for (program, options, inputs) in examples.chain(own) {
-        let program: Program =
-            postcard::from_bytes(&postcard::to_stdvec(&program).unwrap()).unwrap();
+        let program: Program = postcard::from_bytes(&postcard::to_vec(&program).unwrap()).unwrap();
         let limits = Limits {
             instructions: 100_000,
             state_words: 100_000,

@@ -153,7 +153,7 @@ fn every_fault_in_a_repair_is_caught() {
 #[test]
 fn old_damage_and_the_same_flip_in_the_other_lane_need_the_comparison_of_reads() {
     let (program, options, inputs) = example_parts("counter");
-    let program = postcard::from_bytes(&postcard::to_stdvec(&program).unwrap()).unwrap();
+    let program = postcard::from_bytes(&postcard::to_vec(&program).unwrap()).unwrap();
     let options = probed::Options::reproducible(&options.own_address);
     let input = probed::Input::new(inputs[0].ordinal, inputs[0].time, &inputs[0].frame);
     let start = || Machine::<probed::Hardened>::start(&program, &options).unwrap();

@@ -49,7 +49,7 @@ unsafe impl GlobalAlloc for Bounded {
 fn compile(text: &str) -> Program {
     let source = SourceFile::new("bank.pasc", text.to_owned());
     let program = pasc_lang::compile(&source).unwrap().program;
-    postcard::from_bytes(&postcard::to_stdvec(&program).unwrap()).unwrap()
+    postcard::from_bytes(&postcard::to_vec(&program).unwrap()).unwrap()
 }
 
 /// A snapshot of the old version, and the records after it.

@@ -1,7 +1,7 @@
 //! Suggests the encoding of a sample that is not UTF-8. A run never guesses one, so the suggestion goes into the job file.
 
 use crate::cli::files::FileArgs;
-use chardetng::EncodingDetector;
+use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
 use pasc_job::read::{intake, unpack};
 use pasc_traces::BYTE_ORDER_MARK;
 use pasc_traces::spelling::cited;
@@ -34,9 +34,9 @@ pub(super) fn find(path: &Path, args: &mut FileArgs) -> io::Result<Option<String
     if is_utf8 || text.starts_with(BYTE_ORDER_MARK) || text.contains(&0) {
         return Ok(None);
     }
-    let mut detector = EncodingDetector::new();
+    let mut detector = EncodingDetector::new(Iso2022JpDetection::Allow);
     detector.feed(&text, true);
-    let encoding = detector.guess(None, false);
+    let encoding = detector.guess(None, Utf8Detection::Deny);
     let name = args.encoding.insert(encoding.name().to_lowercase());
     let decoded = encoding.decode(&text).0;
     let words = decoded.split(|char: char| char.is_ascii() && !char.is_ascii_alphanumeric());

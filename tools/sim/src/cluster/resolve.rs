@@ -73,7 +73,7 @@ impl Cluster {
 
     fn add_kind(&mut self, kind: &Kind, program: Program) -> Result<(), String> {
         Verified::new(&program).map_err(|fault| format!("{}: {fault}", kind.program))?;
-        let bytes = postcard::to_stdvec(&program).map_err(|error| error.to_string())?;
+        let bytes = postcard::to_vec(&program).map_err(|error| error.to_string())?;
         let probed = postcard::from_bytes(&bytes).map_err(|error| error.to_string())?;
         let handlers = program.handlers.iter().enumerate();
         let invariants = handlers

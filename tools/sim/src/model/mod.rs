@@ -435,7 +435,7 @@ impl Network {
 /// What tells states apart.
 fn key(variables: &[Value]) -> Vec<u8> {
     // Values of a program always have an encoding.
-    postcard::to_stdvec(variables).unwrap_or_default()
+    postcard::to_vec(variables).unwrap_or_default()
 }
 
 /// The numbers of the bits that are set.

@@ -255,7 +255,7 @@ const MIN_WORDS: u64 = 1 << 16;
 fn probed_options(options: &Options, state_words: u64) -> Option<probed::process::Options> {
     let mut own = probed::process::Options::reproducible(&options.own_address);
     for (name, value) in &options.params {
-        let bytes = postcard::to_stdvec(value).ok()?;
+        let bytes = postcard::to_vec(value).ok()?;
         own.params
             .push((name.clone(), postcard::from_bytes(&bytes).ok()?));
     }

@@ -85,10 +85,10 @@ fn by_prefix(
     memory: &mut Memory<impl Role>,
     ty: ListType,
     list: u64,
-) -> Result<SmallVec<[Keyed; 16]>, Stop> {
+) -> Result<SmallVec<Keyed, 16>, Stop> {
     let kind = ty.types.kind(ty.element).ok_or(Trap::Code)?;
     let count = len(memory, list)?;
-    let mut keyed = SmallVec::<[Keyed; 16]>::new();
+    let mut keyed = SmallVec::<Keyed, 16>::new();
     for index in 0..count {
         memory.charge(1)?;
         let item = element(memory, ty, list, index)?;

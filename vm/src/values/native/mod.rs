@@ -56,7 +56,7 @@ macro_rules! dispatch {
 native_table!(dispatch);
 
 /// A copy of the bytes of a string, for work that needs the memory meanwhile. Few bytes need no allocation.
-fn read<R: Role>(memory: &mut Memory<'_, R>, reference: u64) -> Result<SmallVec<[u8; 128]>, Stop> {
+fn read<R: Role>(memory: &mut Memory<'_, R>, reference: u64) -> Result<SmallVec<u8, 128>, Stop> {
     let part = ByteRange::whole(memory, reference)?;
-    Ok(SmallVec::from_slice(part.bytes(memory)?))
+    Ok(SmallVec::from(part.bytes(memory)?))
 }

@@ -68,13 +68,13 @@ pub(super) fn group_digits<R: Role>(
     let (sign, rest) = number.split_at(usize::from(number.starts_with(b"-")));
     let (digits, rest) =
         rest.split_at(rest.iter().take_while(|byte| byte.is_ascii_digit()).count());
-    let mut grouped = SmallVec::<[u8; 64]>::from_slice(sign);
+    let mut grouped = SmallVec::<u8, 64>::from(sign);
     for (index, group) in digits.rchunks(3).rev().enumerate() {
         if index > 0 {
             grouped.push(b',');
         }
-        grouped.extend_from_slice(group);
+        grouped.extend(group);
     }
-    grouped.extend_from_slice(rest);
+    grouped.extend(rest);
     bytes::new(memory, &grouped)
 }

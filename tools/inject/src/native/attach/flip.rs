@@ -49,7 +49,7 @@ pub fn find_word(pid: i32, word: u64) -> io::Result<Vec<u64>> {
         if memory.read_exact_at(&mut bytes, from).is_err() {
             continue;
         }
-        let words = bytes.chunks_exact(8).zip((from..).step_by(8));
+        let words = bytes.as_chunks::<8>().0.iter().zip((from..).step_by(8));
         found.extend(
             words
                 .filter(|(bytes, _)| **bytes == word.to_ne_bytes())

@@ -52,7 +52,7 @@ pub(crate) fn given(target: &Target, settings: &Settings) -> Result<Vec<u8>, Nat
         repairs: repair.is_some(),
         two_cores: settings.two_cores,
     };
-    postcard::to_stdvec(&given).map_err(|error| NativeError::Start(error.to_string()))
+    postcard::to_vec(&given).map_err(|error| NativeError::Start(error.to_string()))
 }
 
 /// The inputs; with recoveries, between some of them a snapshot, and some inputs later a recovery.

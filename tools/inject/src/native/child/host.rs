@@ -265,7 +265,7 @@ impl<M: Mode> Subject for Host<M> {
         };
         End {
             snapshot,
-            state: state.and_then(|state| postcard::to_stdvec(&state).ok()),
+            state: state.and_then(|state| postcard::to_vec(&state).ok()),
             copies,
         }
     }

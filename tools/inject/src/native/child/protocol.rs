@@ -182,7 +182,7 @@ pub(crate) enum Entry {
 
 /// An entry as it stands in the log.
 pub(crate) fn encode(entry: &Entry) -> Vec<u8> {
-    let content = postcard::to_stdvec(entry).unwrap_or_default();
+    let content = postcard::to_vec(entry).unwrap_or_default();
     let mut bytes = (content.len() as u32).to_le_bytes().to_vec();
     bytes.extend(crc32fast::hash(&content).to_le_bytes());
     bytes.extend(content);

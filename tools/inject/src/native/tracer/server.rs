@@ -292,7 +292,7 @@ fn not_begun(tracee: &Tracee, status: &WaitStatus, log: &File) -> NativeError {
 fn settle_auxiliary(tracee: &Tracee) -> Result<(), NativeError> {
     let path = format!("/proc/{}/auxv", tracee.pid());
     let list = std::fs::read(path).map_err(|why| lost(why.to_string()))?;
-    for pair in list.chunks_exact(16) {
+    for pair in list.as_chunks::<16>().0 {
         let word = |bytes: &[u8]| bytes.try_into().map_or(0, u64::from_le_bytes);
         match word(&pair[..8]) {
             AT_NULL => break,
