@@ -54,11 +54,10 @@ def extract(commit: str, source: Path) -> None:
 def build(source: Path, binary: Path) -> None:
     """Starts from a copy of the dependencies that this checkout has built. Sharing their folder would overwrite this checkout's crates."""
     target = source.with_name("target")
-    for name in (".fingerprint", "build", "deps"):
-        # Cargo builds whatever is missing.
-        with contextlib.suppress(OSError):
-            built, others = ROOT / "target" / PROFILE_FOLDER / name, shutil.ignore_patterns("pasc*", "libpasc*")
-            shutil.copytree(built, target / PROFILE_FOLDER / name, ignore=others, copy_function=copy_library, dirs_exist_ok=True)
+    built = Path(PROFILE_FOLDER, "build")
+    # Cargo builds whatever is missing.
+    with contextlib.suppress(OSError):
+        shutil.copytree(ROOT / "target" / built, target / built, ignore=shutil.ignore_patterns("pasc*"), dirs_exist_ok=True)
     # Optimising takes most of the time. Under a light load, a little of it in the machine and the compiler is enough.
     crates = tomllib.loads((source / "Cargo.toml").read_text())["workspace"]["dependencies"]
     levels = {name: int(name in ("pasc-vm", "pasc-lang")) for name in ["pasc", *crates] if name.startswith("pasc")}
@@ -70,9 +69,3 @@ def build(source: Path, binary: Path) -> None:
     subprocess.run(command, cwd=source, check=True, env=os.environ | {"PASC_DISPATCH": "match"})
     (target / PROFILE_FOLDER / "pasc").rename(binary)
     shutil.rmtree(target)
-
-
-def copy_library(source: str, target: str) -> None:
-    """Leaves out test programs, which are large."""
-    if not (Path(source).parent.name == "deps" and "." not in os.path.basename(source)):
-        shutil.copy2(source, target)

@@ -14,6 +14,7 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `error`, `settings`, `report` | the interface, on every system |
+//! | `names` | the names of functions |
 //! | `child` | the process under test |
 //! | `tracer` | controls that process through ptrace |
 //! | `campaign` | draws faults, injects them and judges the outcomes |
@@ -36,6 +37,8 @@ mod child;
 pub mod command;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod host;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+mod names;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod simulated;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

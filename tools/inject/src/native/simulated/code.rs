@@ -2,6 +2,7 @@
 
 use super::system;
 use crate::native::error::NativeError;
+use crate::native::names::function_name;
 use iced_x86::{Decoder, DecoderOptions, Instruction};
 use object::{
     Object, ObjectSection, ObjectSegment, ObjectSymbol, ObjectSymbolTable, RelocationTarget,
@@ -69,14 +70,14 @@ pub(super) fn load() -> Result<&'static Code, NativeError> {
         targets: Vec::new(),
     };
     for symbol in file.symbols().filter(|it| it.kind() == SymbolKind::Text) {
-        let name = addr2line::demangle_auto(symbol.name().unwrap_or_default().into(), None);
+        let name = function_name(symbol.name().unwrap_or_default());
         if mentions(&name, &HOST) && !mentions(&name, &SIMULATOR) {
             let all = code.decode(symbol.address());
             let own = all.take_while(|it| it.ip() < symbol.address() + symbol.size());
             let targets = Vec::from_iter(own.filter(super::operand::may_read).map(|it| it.ip()));
             code.targets.extend(targets);
         }
-        code.functions.push((symbol.address(), name.into_owned()));
+        code.functions.push((symbol.address(), name));
     }
     code.functions.sort();
     code.targets.sort_unstable();

@@ -263,6 +263,8 @@ mod tests {
             assert!(black_box(&raw const *aligned).is_aligned());
             assert!(owner(black_box(&raw const *simulators).cast_mut().cast()).is_none());
         }
+        // Loading fails unless the linker keeps some code of the host.
+        black_box(pasc_host::timers::Timers::new(&[]));
         let code = super::super::code::load().expect("the test has symbols");
         assert!(separate(code).is_some());
         (0..3).for_each(check);

@@ -3,6 +3,7 @@
 use super::server::{Mapping, Server};
 use super::tracee::Registers;
 use crate::native::error::NativeError;
+use crate::native::names::function_name;
 use addr2line::Loader;
 use iced_x86::{
     Decoder, DecoderOptions, Formatter, Instruction, InstructionInfoFactory, IntelFormatter,
@@ -173,7 +174,7 @@ impl Code {
         };
         let symbol = symbols.find_symbol_info(place).map(|symbol| {
             let offset = place - symbol.address();
-            let name = addr2line::demangle_auto(symbol.name().into(), None);
+            let name = function_name(symbol.name());
             format!("{name}+{offset:#x}")
         });
         let line = symbols.find_location(place).ok().flatten();
