@@ -123,14 +123,15 @@ fn map_reads_of_a_hardened_lane_load_both_copies_and_compare_them() {
         "map::quick::find_number",
         "map::quick::find_string",
     ] {
-        let mut versions = functions(path);
-        versions.retain(|function| function.name.ends_with(path));
-        // Each crate that uses them may have one version for `plain` and one for `hardened`.
-        let comparing = versions.iter().copied().filter(compares_copies).count();
-        assert!(
-            comparing > 0 && 2 * comparing == versions.len(),
-            "{path}: {comparing} of {}",
-            versions.len()
-        );
+        for (role, compares) in [("Single", false), ("Paired", true)] {
+            let name = format!("{path}::<pasc_vm::memory::role::{role}>");
+            // Each crate that uses it may have a version of its own.
+            let mut versions = functions(&name);
+            versions.retain(|function| function.name.ends_with(&name));
+            assert!(!versions.is_empty(), "{name}");
+            for version in versions {
+                assert_eq!(compares_copies(&version), compares, "{name}");
+            }
+        }
     }
 }

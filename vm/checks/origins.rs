@@ -55,9 +55,9 @@ impl Origins {
             return Ok(0);
         } else if is(&["call"]) {
             // A cursor is two arguments. The optimiser drops the second for instructions without operands.
-            let has_one = ["::keep>", "::track>"]
+            let has_one = ["::keep::<", "::track::<"]
                 .iter()
-                .any(|name| read[0].ends_with(name));
+                .any(|name| read[0].contains(name));
             (read, written) = (
                 vec!["%rdi", if has_one { "%rdi" } else { "%rsi" }],
                 vec!["%rax", "%rdx"],
