@@ -4,13 +4,9 @@
 //! UTF-16 code units, in the text as they have it.
 
 use lsp_types::{Position, Range, TextEdit};
-use similar::{DiffTag, TextDiff};
-use std::time::Duration;
+use pasc_run::snapshots::align::{Hunk, align};
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
-
-/// After this time, the edits are no longer made as small as possible.
-const DIFF_TIMEOUT: Duration = Duration::from_millis(200);
 
 /// A text as the compiler reads it.
 #[derive(Clone)]
@@ -77,20 +73,17 @@ impl Text {
 
     /// The edits that turn this text into `new`. They replace whole lines, and keep this text's line endings.
     pub(crate) fn edits(&self, new: &str) -> Vec<TextEdit> {
-        let diff = TextDiff::configure()
-            .timeout(DIFF_TIMEOUT)
-            .diff_lines(self.content.as_str(), new);
-        let changes = diff
-            .ops()
-            .iter()
-            .filter(|change| change.tag() != DiffTag::Equal);
-        let edits = changes.map(|change| {
-            let old = change.old_range();
-            let lines = change.new_range().map(|line| &diff.new_lookup()[line]);
-            let lines = String::from_iter(lines);
-            let range = self.range(self.line_start(old.start)..self.line_start(old.end));
-            TextEdit::new(range, lines.replace('\n', self.line_ending))
-        });
+        let [old_lines, new_lines] =
+            [&self.content, new].map(|text| Vec::from_iter(text.split_inclusive('\n')));
+        let edits = align(&old_lines, &new_lines)
+            .into_iter()
+            .map(|Hunk { old, new }| {
+                let range = self.range(self.line_start(old.start)..self.line_start(old.end));
+                TextEdit::new(
+                    range,
+                    new_lines[new].concat().replace('\n', self.line_ending),
+                )
+            });
         edits.collect()
     }
 

@@ -5,13 +5,13 @@ use std::ops::Range;
 
 /// Lines of the old text, and those that stand in their place in the new one. One of the ranges can be empty.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Hunk {
-    pub(crate) old: Range<usize>,
-    pub(crate) new: Range<usize>,
+pub struct Hunk {
+    pub old: Range<usize>,
+    pub new: Range<usize>,
 }
 
 /// The hunks in their order. The lines between them are equal.
-pub(crate) fn align(old: &[&str], new: &[&str]) -> Vec<Hunk> {
+pub fn align(old: &[&str], new: &[&str]) -> Vec<Hunk> {
     let mut input = InternedInput::default();
     input.update_before(old.iter().copied());
     input.update_after(new.iter().copied());

@@ -2,7 +2,7 @@
 //!
 //! For tests in Rust, see `pasc-testing`.
 
-mod align;
+pub mod align;
 pub mod difference;
 pub mod expected;
 pub mod listing;
