@@ -3,6 +3,10 @@
 
 use std::process::Command;
 
+/// On some processors, the C library fills and copies with a repeated instruction, which callgrind would count once for each byte.
+const WITHOUT_REPEATS: &str =
+    "glibc.cpu.x86_rep_stosb_threshold=1000000000:glibc.cpu.x86_rep_movsb_threshold=1000000000";
+
 /// Runs the work that callgrind counts.
 #[expect(unsafe_code, reason = "callgrind finds the function by its name")]
 // SAFETY: no other symbol has this name.
@@ -20,6 +24,7 @@ pub fn count(args: &[&str]) -> Result<(u64, String), String> {
         .args(["--collect-atstart=no", "--toggle-collect=pasc_measured"])
         .arg(program)
         .args(args)
+        .env("GLIBC_TUNABLES", WITHOUT_REPEATS)
         .output()
         .map_err(|error| format!("cannot run valgrind: {error}"))?;
     let report = String::from_utf8_lossy(&output.stderr);
