@@ -42,7 +42,7 @@ impl Disk {
 
     fn write(&mut self, record: &Record) -> StorageResult<()> {
         self.must_sync |= !matches!(record, Record::Decided(_));
-        self.records = postcard::to_extend(record, std::mem::take(&mut self.records))?;
+        postcard::to_extend(record, &mut self.records)?;
         Ok(())
     }
 

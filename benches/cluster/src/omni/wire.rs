@@ -9,7 +9,8 @@ use tokio::net::tcp::OwnedReadHalf;
 use tokio::sync::mpsc::{UnboundedSender, unbounded_channel};
 
 fn framed(message: &impl Serialize) -> Result<Vec<u8>, Failed> {
-    let mut frame = postcard::to_extend(message, vec![0; 4])?;
+    let mut frame = vec![0; 4];
+    postcard::to_extend(message, &mut frame)?;
     let length = (frame.len() - 4) as u32;
     frame[..4].copy_from_slice(&length.to_le_bytes());
     Ok(frame)
