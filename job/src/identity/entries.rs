@@ -79,7 +79,10 @@ impl Stored {
             return;
         }
         if !entries.is_sorted() {
-            entries.sort_unstable_by_key(|it| (digest_of(it).start(), *it));
+            let start = |entry: &Entry| digest_of(entry).start();
+            entries.sort_unstable_by(|left, right| {
+                start(left).cmp(&start(right)).then_with(|| left.cmp(right))
+            });
         }
         while let Some(last) = self
             .0
@@ -101,7 +104,7 @@ impl Stored {
     pub(crate) fn with_id(&self, digest: Digest) -> impl Iterator<Item = (Digest, Earlier)> {
         let start = digest.start();
         let candidates = self.0.iter().flat_map(move |level| {
-            let first = level.partition_point(|it| digest_of(it).start() < start);
+            let first = first_from(level, start);
             let rest = level[first..].iter().map(Recent::of_stored);
             rest.take_while(move |(own, _)| own.start() == start)
         });
@@ -131,6 +134,27 @@ impl Stored {
         });
         (count, crc.finalize())
     }
+}
+
+/// The index of the first entry that starts with at least this. Digests are spread evenly, so a few guesses come close to it.
+#[inline]
+fn first_from(level: &[Entry], start: u64) -> usize {
+    const GUESSES: usize = 3;
+    const NEAR: usize = 16;
+    let start_at = |index: usize| level.get(index).map(|it| digest_of(it).start());
+    let mut guess = 0;
+    for _ in 0..GUESSES {
+        let distance = i128::from(start) - i128::from(start_at(guess).unwrap_or(u64::MAX));
+        let steps = (distance * level.len() as i128) >> u64::BITS;
+        guess = guess.saturating_add_signed(steps as isize).min(level.len());
+    }
+    let mut near = guess.saturating_sub(NEAR)..level.len().min(guess + NEAR);
+    if near.start > 0 && start_at(near.start) >= Some(start)
+        || start_at(near.end).is_some_and(|it| it < start)
+    {
+        near = 0..level.len();
+    }
+    near.start + level[near].partition_point(|it| digest_of(it).start() < start)
 }
 
 fn merge<'e, E>(
@@ -223,5 +247,32 @@ impl Entries {
         let mut stored = self.stored.clone();
         stored.add(self.recent.iter().map(|it| it.entry).collect());
         stored
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use pasc_vm::seeded::SplitMix64;
+
+    #[test]
+    fn guessing_finds_what_a_binary_search_finds_even_in_uneven_entries() {
+        let mut random = SplitMix64(1);
+        for (count, shift) in [(0, 0), (1, 0), (40, 0), (5000, 0), (5000, 3), (5000, 56)] {
+            let mut starts = Vec::from_iter((0..count).map(|_| random.word() >> shift));
+            starts.sort_unstable();
+            let entry = |start: &u64| std::array::from_fn(|at| start.to_be_bytes()[at % 8]);
+            let level: Vec<Entry> = starts.iter().map(entry).collect();
+            for start in starts
+                .iter()
+                .flat_map(|it| [*it, it + 1])
+                .chain([0, u64::MAX])
+            {
+                assert_eq!(
+                    first_from(&level, start),
+                    starts.partition_point(|it| *it < start)
+                );
+            }
+        }
     }
 }

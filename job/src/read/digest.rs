@@ -195,6 +195,13 @@ impl Digester {
         for &(label, member, is_read) in &layout.members {
             if is_read && !matches!(fields, Fields::Object(_)) {
                 continue;
+            } else if let Fields::Row(row) = fields {
+                let cell = row.bytes(member);
+                if !cell.is_empty() {
+                    bytes.extend(label.to_le_bytes());
+                    push_text(bytes, cell);
+                }
+                continue;
             }
             // The message may lack some of an object's keys.
             let value = fields.value(self.indexes[member]);
@@ -309,7 +316,7 @@ fn is_empty(raw: Raw) -> bool {
 fn push_value(bytes: &mut Vec<u8>, value: Value) {
     if value.parts.is_empty() {
         let (Raw::Cell { text, .. } | Raw::Json(text)) = value.raw;
-        return push_text(bytes, &value.raw.text().unwrap_or(text.into()));
+        return push_text(bytes, value.raw.text().unwrap_or(text.into()).as_bytes());
     }
     let (parts, is_object) = (
         value.parts,
@@ -329,8 +336,7 @@ fn push_value(bytes: &mut Vec<u8>, value: Value) {
 
 /// A spreadsheet saves `007` as `7`, and `1,001.10` as `1001.1` or `1001,1`. With three places, a mark could also be for thousands.
 #[inline]
-fn push_text(bytes: &mut Vec<u8>, text: &str) {
-    let text = text.as_bytes();
+fn push_text(bytes: &mut Vec<u8>, text: &[u8]) {
     let unsigned = text.strip_prefix(b"-").unwrap_or(text);
     let (whole, mark, cents) = match unsigned {
         [whole @ .., mark @ (b'.' | b','), tens] => (whole, *mark, [*tens, b'0']),
@@ -341,7 +347,9 @@ fn push_text(bytes: &mut Vec<u8>, text: &str) {
         byte.is_ascii_digit()
             || mark != 0 && *byte != mark && place % 4 == 3 && b".,".contains(byte)
     };
-    if whole.is_empty()
+    if !whole
+        .first()
+        .is_some_and(|first| (b','..=b'9').contains(first))
         || !whole.iter().rev().enumerate().all(is_in_whole)
         || !cents.iter().all(u8::is_ascii_digit)
     {
@@ -350,10 +358,8 @@ fn push_text(bytes: &mut Vec<u8>, text: &str) {
     // No text has this length.
     bytes.extend([0xff, 0xff, 0xff, 0x7f, u8::from(unsigned != text)]);
     let digits = whole.iter().filter(|byte| byte.is_ascii_digit());
-    bytes.extend(
-        digits
-            .skip_while(|digit| **digit == b'0')
-            .chain(b".")
-            .chain(&cents),
-    );
+    digits
+        .skip_while(|digit| **digit == b'0')
+        .for_each(|digit| bytes.push(*digit));
+    bytes.extend([b'.', cents[0], cents[1]]);
 }

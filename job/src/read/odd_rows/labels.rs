@@ -18,7 +18,7 @@ const FILLERS: &str = "grand sub net gross all overall general général geral a
 const MAX_WORD_BYTES: usize = 24;
 
 /// The label that each word is by itself.
-static SORTS: LazyLock<HashMap<&str, Label>> = LazyLock::new(|| {
+static SORTS: LazyLock<HashMap<&[u8], Label>> = LazyLock::new(|| {
     let lists = [
         (TOTALS, Label::Total),
         (BALANCES, Label::Balance),
@@ -26,7 +26,7 @@ static SORTS: LazyLock<HashMap<&str, Label>> = LazyLock::new(|| {
     ];
     let words = lists
         .into_iter()
-        .flat_map(|(list, label)| list.split(' ').map(move |word| (word, label)));
+        .flat_map(|(list, label)| list.split(' ').map(move |word| (word.as_bytes(), label)));
     words.collect()
 });
 
@@ -47,7 +47,7 @@ impl Label {
         if let Some(label) = Label::plain(cell) {
             return label;
         }
-        let sorts = words(cell).map(|word| SORTS.get(&*word).copied().unwrap_or(Label::None));
+        let sorts = raw_words(cell).map(|word| sort_of(word).unwrap_or(Label::None));
         match &Vec::from_iter(sorts)[..] {
             [Label::Total | Label::Balance, ..] | [.., Label::Total] => Label::AtEdge,
             all if all.iter().any(|sort| sort.is_plain()) => Label::Inside,
@@ -55,12 +55,13 @@ impl Label {
         }
     }
 
+    #[inline(never)]
     fn plain(cell: &str) -> Option<Label> {
-        let is_formula = cell.trim_start().starts_with(['=', '@']) && cell.contains('(');
+        let is_formula = || cell.trim_start().starts_with(['=', '@']) && cell.contains('(');
         // `None` is a word that no label has.
-        let mut sorts = words(head(cell)).map(|word| SORTS.get(&*word).copied());
+        let mut sorts = raw_words(head(cell)).map(sort_of);
         let label = sorts.try_fold(Label::None, |most, sort| Some(most.max(sort?)));
-        label.filter(|label| label.is_plain() && !is_formula)
+        label.filter(|label| label.is_plain() && !is_formula())
     }
 
     /// Whether the cell says nothing else.
@@ -75,26 +76,42 @@ pub fn head(cell: &str) -> &str {
     cell[..end.unwrap_or(cell.len())].trim()
 }
 
-/// Whether a cell is a plain label. The first three letters rule most cells out.
+/// A bit for the first three bytes of each word, as [`start_of`] numbers them.
+static STARTS: [u64; (1 << 15) / 64] = {
+    let mut starts = [0; _];
+    let (lists, mut list) = ([TOTALS, BALANCES, FILLERS], 0);
+    while list < lists.len() {
+        let (bytes, mut at) = (lists[list].as_bytes(), 0);
+        while at + 2 < bytes.len() {
+            if at == 0 || bytes[at - 1] == b' ' {
+                let start = start_of(bytes[at], bytes[at + 1], bytes[at + 2]);
+                starts[start / 64] |= 1 << (start % 64);
+            }
+            at += 1;
+        }
+        list += 1;
+    }
+    starts
+};
+
+/// False for most cells that are not plain labels, by their first three bytes.
+#[inline(always)]
+pub(super) fn may_be_plain(cell: &[u8]) -> bool {
+    let &[first, second, third, ..] = cell else {
+        return false;
+    };
+    let start = start_of(first, second, third);
+    if first.is_ascii_alphabetic() {
+        STARTS[start / 64] >> (start % 64) & 1 == 1
+    } else {
+        !first.is_ascii_digit()
+    }
+}
+
+/// Whether a cell is a plain label.
 #[inline]
 pub(super) fn is_plain(cell: &str) -> bool {
-    static STARTS: LazyLock<Vec<bool>> = LazyLock::new(|| {
-        let mut starts = vec![false; 1 << 15];
-        for word in SORTS.keys() {
-            starts[start_of(word.chars().chain([' ']))] = true;
-        }
-        starts
-    });
-    let may_be_plain = match cell.as_bytes() {
-        [b'0'..=b'9', ..] | [] | [_] | [_, _] => false,
-        &[first, second, third, ..] if (first | second | third).is_ascii() => {
-            let letters = [first, second, third].map(char::from);
-            !first.is_ascii_alphabetic()
-                || STARTS[start_of(letters)] && !starts_with_other_word(cell)
-        }
-        _ => !cell.chars().take(3).all(is_western_letter) || STARTS[start_of(cell.chars())],
-    };
-    may_be_plain && Label::plain(cell).is_some()
+    may_be_plain(cell.as_bytes()) && Label::plain(cell).is_some()
 }
 
 /// Whether a cell can only be an account's balance. Alone, some words also mean the rest of a price.
@@ -103,34 +120,29 @@ pub(super) fn is_account_balance(cell: &str) -> bool {
     Label::plain(cell) == Some(Label::Balance) && !["balance", "saldo", "solde"].contains(&&*word)
 }
 
-/// Whether the first word of a cell is in ASCII, and belongs to no label. This needs no allocation.
-#[inline(never)]
-fn starts_with_other_word(cell: &str) -> bool {
-    let mut word = [0; MAX_WORD_BYTES];
+/// The label that a word is by itself, in any case. This needs no allocation.
+fn sort_of(word: &str) -> Option<Label> {
+    let mut lower = [0; MAX_WORD_BYTES];
     let mut length = 0;
-    for (place, letter) in word
-        .iter_mut()
-        .zip(cell.bytes().take_while(u8::is_ascii_alphabetic))
-    {
-        *place = letter.to_ascii_lowercase();
-        length += 1;
+    for char in word.chars().flat_map(char::to_lowercase) {
+        length += char
+            .encode_utf8(lower.get_mut(length..length + char.len_utf8())?)
+            .len();
     }
-    let is_ascii = cell.as_bytes().get(length).is_none_or(u8::is_ascii);
-    is_ascii && str::from_utf8(&word[..length]).is_ok_and(|word| !SORTS.contains_key(word))
+    SORTS.get(&lower[..length]).copied()
 }
 
-fn is_western_letter(char: char) -> bool {
-    matches!(char, 'A'..='Z' | 'a'..='z' | 'À'..='Ö' | 'Ø'..='ö' | 'ø'..='þ')
-}
-
-/// Five bits of a western letter are the same in both cases.
-#[inline]
-fn start_of(letters: impl IntoIterator<Item = char>) -> usize {
-    let start = letters.into_iter().take(3);
-    start.fold(0, |index, char| index << 5 | char as usize & 31)
+/// Five bits of an ASCII letter are the same in both cases.
+#[inline(always)]
+const fn start_of(first: u8, second: u8, third: u8) -> usize {
+    (first as usize & 31) << 10 | (second as usize & 31) << 5 | third as usize & 31
 }
 
 pub(crate) fn words(cell: &str) -> impl Iterator<Item = String> {
+    raw_words(cell).map(str::to_lowercase)
+}
+
+fn raw_words(cell: &str) -> impl Iterator<Item = &str> {
     let words = cell.split(|char: char| !char.is_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(str::to_lowercase)
+    words.filter(|word| !word.is_empty())
 }

@@ -1,13 +1,13 @@
 //! Notices a line of totals by its *label*, by a *sum* of the numbers above it, or by a *gap*: an empty cell in a column that all other
 //! rows fill. Sums and gaps are cheap to see, so only a row that has one, or a label, gets a closer look.
 
-use super::labels::{Label, is_account_balance, is_plain};
+use super::labels::{Label, is_account_balance, is_plain, may_be_plain};
 use super::{MAX_SUSPECTS, OddRow, Row};
 use crate::read::records::Scanned;
 use pasc_traces::doubt::Cause;
 use pasc_traces::plan::Rules;
 use pasc_traces::records::SummedTerms;
-use pasc_traces::records::fields::Fields;
+use pasc_traces::records::fields::{self, Fields};
 use pasc_traces::records::members::Raw;
 
 /// How many rows count as near the end.
@@ -48,24 +48,16 @@ impl Totals {
     pub(super) fn push(&mut self, scanned: &Scanned, number: u64, empty: u64, rules: &Rules) {
         let terms = rules.summed_terms.get();
         let empty = empty & !self.empty_columns;
-        let starts_with_label = || {
-            let mut values = scanned
-                .fields
-                .indexes()
-                .map(|index| scanned.fields.value(index).raw);
-            let first = values.find_map(|raw| match raw {
-                Raw::Cell { text: "", .. } => None,
-                Raw::Cell { text, .. } => Some(text),
-                Raw::Json(json) => Some(json.strip_prefix('"').unwrap_or_default()),
-            });
-            first.is_some_and(is_plain)
-        };
         let has_label = || match &scanned.fields {
-            Fields::Row(row) => self.wordy_columns.iter().any(|it| is_plain(row.cell(*it))),
-            _ => false,
+            Fields::Row(row) => {
+                let first = row.cells.iter().position(|cell| !cell.is_empty());
+                first.is_some_and(|first| has_label_in(row, &[first]))
+                    || has_label_in(row, &self.wordy_columns)
+            }
+            fields => starts_with_label(fields),
         };
         let has_sum = terms.exact > 0 || terms.close > 0 || terms.is_near;
-        if empty != 0 || has_sum || number == 1 || starts_with_label() || has_label() {
+        if empty != 0 || has_sum || number == 1 || has_label() {
             self.examine(&Row::of(scanned, number), empty, rules);
         }
     }
@@ -129,6 +121,27 @@ impl Totals {
             .filter(|it| it.counts(rows, self.empty_columns));
         top.into_iter().chain(suspects.map(|it| it.row)).collect()
     }
+}
+
+#[inline(always)]
+fn has_label_in(row: &fields::Row, columns: &[usize]) -> bool {
+    for column in columns {
+        if may_be_plain(row.bytes(*column)) && is_plain(row.cell(*column)) {
+            return true;
+        }
+    }
+    false
+}
+
+#[inline(never)]
+fn starts_with_label(fields: &Fields) -> bool {
+    let mut values = fields.indexes().map(|index| fields.value(index).raw);
+    let first = values.find_map(|raw| match raw {
+        Raw::Cell { text: "", .. } => None,
+        Raw::Cell { text, .. } => Some(text),
+        Raw::Json(json) => Some(json.strip_prefix('"').unwrap_or_default()),
+    });
+    first.is_some_and(is_plain)
 }
 
 impl Suspect {

@@ -227,10 +227,10 @@ impl Undated {
 #[inline]
 fn has_date(row: &fields::Row, mut columns: u64) -> bool {
     while columns != 0 {
-        let cell = row.cell(columns.trailing_zeros() as usize);
-        let start = cell.as_bytes().first_chunk::<6>();
+        let column = columns.trailing_zeros() as usize;
+        let start = row.bytes(column).first_chunk::<6>();
         if start.is_some_and(|start| start.iter().all(|byte| (b'-'..=b'9').contains(byte)))
-            || is_date(cell)
+            || is_date(row.cell(column))
         {
             return true;
         }

@@ -6,6 +6,8 @@
 //!
 //! Escapes such as `\x22` stay as they are written, because they may stand for bytes that are not text.
 
+use pasc_traces::records::block::{BLOCK_BYTES, Block};
+
 pub(super) const NAMES: [&str; 14] = [
     "ip",
     "ident",
@@ -70,16 +72,38 @@ pub(super) fn split(line: &str) -> Result<[&str; NAMES.len()], &'static str> {
 /// Like `str::split_once` for an ASCII separator. That takes longer to prepare its search than to scan a part of a line.
 #[inline(always)]
 fn cut<'t>(text: &'t str, separator: &str) -> Option<(&'t str, &'t str)> {
-    let mut windows = text.as_bytes().windows(separator.len());
-    let at = windows.position(|window| window == separator.as_bytes())?;
-    Some((&text[..at], &text[at + separator.len()..]))
+    let (bytes, separator) = (text.as_bytes(), separator.as_bytes());
+    let mut at = 0;
+    loop {
+        at += find(&bytes[at..], separator[0], separator[0])?;
+        if bytes[at..].starts_with(separator) {
+            return Some((&text[..at], &text[at + separator.len()..]));
+        }
+        at += 1;
+    }
+}
+
+/// The first of two bytes.
+#[inline(always)]
+fn find(bytes: &[u8], one: u8, other: u8) -> Option<usize> {
+    let (blocks, rest) = bytes.as_chunks::<BLOCK_BYTES>();
+    for (index, block) in blocks.iter().enumerate() {
+        let found = Block::of(block).equal_to(one) | Block::of(block).equal_to(other);
+        if found != 0 {
+            return Some(index * BLOCK_BYTES + found.trailing_zeros() as usize);
+        }
+    }
+    let last = rest
+        .iter()
+        .position(|byte| *byte == one || *byte == other)?;
+    Some(bytes.len() - rest.len() + last)
 }
 
 /// The text before the first quote that is not escaped, and the columns after it.
 fn up_to_quote(text: &str) -> Option<(&str, &str)> {
     let mut at = 0;
     loop {
-        at += memchr::memchr2(b'"', b'\\', text.as_bytes().get(at..)?)?;
+        at += find(text.as_bytes().get(at..)?, b'"', b'\\')?;
         if text.as_bytes()[at] == b'"' {
             let rest = &text[at + 1..];
             let rest = if rest.is_empty() {

@@ -1,20 +1,23 @@
 //! Splits the lines of a table into cells.
 //!
-//! Most lines have no quote, and no space next to a delimiter. Such a line is split in blocks, and any other cell by cell.
+//! Most lines have no quote or space next to a delimiter. Such a *plain* line is split in chunks, and any other cell by cell.
 
 use super::{MAX_RECORD_BYTES, TableOptions};
 use memchr::{memchr, memchr2};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, switch};
-use pasc_traces::records::block::{BLOCK_BYTES, Block};
+use pasc_traces::records::block::{CHUNK_BYTES, Chunk};
 use pasc_traces::records::fields::Row;
 use pasc_traces::records::members::MAX_MEMBERS;
 use std::ops::Range;
 
 /// Stands for the delimiter of a table with one column. UTF-8 never contains it.
 const NO_DELIMITER: u8 = 0xff;
-/// Fills the last block of a line.
-const PADDING: &str = "\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n\n";
+/// Fills the last chunk of a line.
+pub(super) const PADDING: &str = match str::from_utf8(&[b'0'; CHUNK_BYTES]) {
+    Ok(padding) => padding,
+    Err(_) => unreachable!(),
+};
 
 /// One row at a time.
 pub(super) struct Cells {
@@ -27,6 +30,9 @@ pub(super) struct Cells {
     /// Where the lines end.
     row_bytes: usize,
     cells: Vec<Range<usize>>,
+    pub(super) is_plain: bool,
+    /// Whether the row is known to have no empty cell.
+    is_filled: bool,
     /// The indexes of the cells that have escapes.
     escaped: Vec<usize>,
     /// A quoted cell that continues on the next line.
@@ -62,6 +68,8 @@ impl Cells {
             text: String::new(),
             row_bytes: 0,
             cells: Vec::new(),
+            is_plain: false,
+            is_filled: false,
             escaped: Vec::new(),
             open_cell: None,
             misquoted: None,
@@ -75,6 +83,7 @@ impl Cells {
     }
 
     /// `ending` is that of the line before, for a cell that goes on.
+    #[inline]
     pub(super) fn push_line_after(&mut self, ending: &str, mut line: &str) -> Result<(), Flaw> {
         if !self.continues() {
             self.text.clear();
@@ -93,9 +102,11 @@ impl Cells {
         self.text.reserve(line.len() + PADDING.len());
         self.text.push_str(line);
         self.row_bytes = self.text.len();
-        if start == 0 && self.split_plain() {
+        self.is_plain = start == 0 && self.split_plain();
+        if self.is_plain {
             return Ok(());
         }
+        self.is_filled = false;
         self.split_carefully(start)?;
         if !self.continues() {
             self.resolve_escapes();
@@ -110,43 +121,45 @@ impl Cells {
     }
 
     /// Returns false, and leaves no cells, if the line is not plain.
+    #[inline(always)]
     fn split_plain(&mut self) -> bool {
         self.text.push_str(PADDING);
-        let (blocks, _) = self.text.as_bytes().as_chunks::<BLOCK_BYTES>();
+        let (chunks, _) = self.text.as_bytes().as_chunks::<CHUNK_BYTES>();
         // Local variables stay in registers.
         let (mut cells, delimiter) = (std::mem::take(&mut self.cells), self.delimiter);
-        let mut start = 0;
-        // Each mask continues the one before it by a bit. The start of the line counts as a delimiter.
-        let mut after_edge = 1;
-        let mut after_space = 0;
-        for (index, block) in blocks.iter().enumerate() {
-            let block = Block::of(block);
-            let mut delimiters = block.equal_to(delimiter);
-            let edges = delimiters | block.equal_to(b'\n');
-            let spaces = block.equal_to(b' ');
+        let (mut start, mut offset, mut empty) = (0, 0, 0);
+        // Each mask continues the one before it by a bit. The start and the end of the line count as delimiters.
+        let (mut after_edge, mut after_blank) = (1, 0);
+        for chunk in chunks.iter().map(Chunk) {
+            let end = 1_u64.unbounded_shl((self.row_bytes - offset).min(CHUNK_BYTES) as u32);
+            let mut edges = chunk.equal_to(delimiter) & end.wrapping_sub(1) | end;
+            let blanks = chunk.quotes_and_blanks() & !edges;
             after_edge |= edges << 1;
-            after_space |= spaces << 1;
-            let unusual = block.equal_to(b'"') | spaces & after_edge | edges & after_space;
-            if unusual != 0 || cells.len() + BLOCK_BYTES >= MAX_MEMBERS {
+            after_blank |= blanks << 1;
+            if blanks & after_edge | edges & after_blank != 0
+                || cells.len() + CHUNK_BYTES >= MAX_MEMBERS
+            {
                 cells.clear();
                 self.cells = cells;
                 self.text.truncate(self.row_bytes);
                 return false;
             }
-            after_edge >>= BLOCK_BYTES;
-            after_space >>= BLOCK_BYTES;
-            while delimiters != 0 {
-                let end = index * BLOCK_BYTES + delimiters.trailing_zeros() as usize;
+            empty |= edges & after_edge;
+            (after_edge, after_blank) = (edges >> (CHUNK_BYTES - 1), blanks >> (CHUNK_BYTES - 1));
+            while edges != 0 {
+                let end = offset + edges.trailing_zeros() as usize;
                 cells.push(start..end);
                 start = end + 1;
-                delimiters &= delimiters - 1;
+                edges &= edges - 1;
             }
+            offset += CHUNK_BYTES;
         }
-        cells.push(start..self.row_bytes);
         self.cells = cells;
+        self.is_filled = empty == 0;
         true
     }
 
+    #[inline(never)]
     fn split_carefully(&mut self, mut at: usize) -> Result<(), Flaw> {
         while at <= self.text.len() {
             if self.cells.len() == MAX_MEMBERS {
@@ -236,6 +249,7 @@ impl Cells {
         Ok(end)
     }
 
+    #[inline(never)]
     fn resolve_escapes(&mut self) {
         let escape = if self.has_backslashes { b'\\' } else { b'"' };
         for index in &self.escaped {
@@ -303,6 +317,7 @@ impl Cells {
             text: &self.text,
             cells: &self.cells,
             between_commas: self.delimiter == b',',
+            is_filled: self.is_filled,
         }
     }
 

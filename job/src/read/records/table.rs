@@ -43,6 +43,7 @@ pub(super) struct Table {
     longest_name: Option<usize>,
     /// No shorter row can hold all the names.
     least_header_bytes: usize,
+    distinct_names: usize,
     width: Width,
     quotes: Quotes,
     markers: Option<Markers>,
@@ -118,6 +119,7 @@ impl Table {
             header: None,
             longest_name: None,
             least_header_bytes: 0,
+            distinct_names: 0,
             width: Width::new(&options.table),
             quotes: Quotes::default(),
             markers: None,
@@ -157,6 +159,7 @@ impl Table {
             let distinct =
                 HashSet::<String>::from_iter(names.map(|name| name.to_ascii_lowercase()));
             table.least_header_bytes = distinct.iter().map(String::len).sum();
+            table.distinct_names = distinct.len();
             table.header = Some(table.cells.row().to_owned());
             table.cells.trimmed = 0;
             let is_check = |name: &String| name == checksums::NAME;
@@ -190,7 +193,7 @@ impl Table {
             return Err(self.wrong_width(expected));
         }
         self.check_quotes();
-        if memchr(b'\'', self.cells.row().as_bytes()).is_some() {
+        if !self.cells.is_plain && memchr(b'\'', self.cells.row().as_bytes()).is_some() {
             self.check_formulas();
         }
         if self.line <= self.layout.skipped_lines + EARLY_LINES {
@@ -443,10 +446,15 @@ impl Table {
     #[inline]
     fn has_only_names(&self) -> bool {
         let is_in_row = |index: usize| self.cells.contains(&self.names[index]);
+        // With one cell for each name, a plain row has no room for anything else.
+        let (cells, bytes) = (self.cells.iter().len(), self.cells.row().len());
+        let is_longer = self.cells.is_plain
+            && cells == self.distinct_names
+            && bytes >= self.least_header_bytes + cells;
         self.width.named > 1
-            && self.cells.row().len() >= self.least_header_bytes
+            && bytes >= self.least_header_bytes
             && (self.header.as_deref() == Some(self.cells.row())
-                || self.longest_name.is_some_and(is_in_row) && self.has_all_names())
+                || !is_longer && self.longest_name.is_some_and(is_in_row) && self.has_all_names())
     }
 
     #[cold]

@@ -42,3 +42,32 @@ impl Block {
         self.0.min(u8x16::splat(byte)).simd_eq(self.0).to_bitmask()
     }
 }
+
+pub const CHUNK_BYTES: usize = 4 * BLOCK_BYTES;
+
+/// Four blocks, for searches through whole lines.
+#[derive(Clone, Copy)]
+pub struct Chunk<'b>(pub &'b [u8; CHUNK_BYTES]);
+
+impl Chunk<'_> {
+    #[inline(always)]
+    pub fn equal_to(self, byte: u8) -> u64 {
+        self.mask(|block| block.simd_eq(u8x16::splat(byte)))
+    }
+
+    /// Both kinds of quotes, spaces, control characters and `!`.
+    #[inline(always)]
+    pub fn quotes_and_blanks(self) -> u64 {
+        self.mask(|block| {
+            block.min(u8x16::splat(b'"')).simd_eq(block) | block.simd_eq(u8x16::splat(b'\''))
+        })
+    }
+
+    #[inline(always)]
+    fn mask(self, test: impl Fn(u8x16) -> u8x16) -> u64 {
+        let blocks = self.0.as_chunks().0.iter().rev();
+        blocks.fold(0, |mask, block| {
+            mask << BLOCK_BYTES | u64::from(test(u8x16::from_array(*block)).to_bitmask())
+        })
+    }
+}

@@ -25,6 +25,8 @@ pub struct Row<'t> {
     /// A short row has fewer cells than names.
     pub cells: &'t [Range<usize>],
     pub between_commas: bool,
+    /// Whether none of its cells can be empty.
+    pub is_filled: bool,
 }
 
 /// The members of a JSON object, or the elements of an array.
@@ -100,9 +102,19 @@ impl<'t> Row<'t> {
             .map_or("", |cell| &self.text[cell.clone()])
     }
 
+    /// Like [`Row::cell`], for a quick look.
+    #[inline(always)]
+    pub fn bytes(&self, index: usize) -> &'t [u8] {
+        let bytes = |cell: &Range<usize>| self.text.as_bytes().get(cell.clone());
+        self.cells.get(index).and_then(bytes).unwrap_or_default()
+    }
+
     /// A bit for each of the first 64 columns, which is set if the row has no value there.
     #[inline]
     pub fn empty_columns(&self) -> u64 {
+        if self.is_filled {
+            return u64::MAX.unbounded_shl(self.cells.len() as u32);
+        }
         let cells = self.cells.iter().rev();
         cells.fold(u64::MAX, |bits, cell| {
             bits << 1 | u64::from(cell.is_empty())

@@ -92,6 +92,11 @@ pub fn time(text: &str, spelling: &Spelling) -> Result<Time, Unreadable> {
     {
         return parts.time(spelling);
     }
+    if spelling.date_format.is_none()
+        && let Some(parts) = Parts::of_iso(text.as_bytes())
+    {
+        return parts.time(spelling);
+    }
     let written = written(text).ok_or_else(|| {
         let without_name = text.rsplit_once(' ').filter(|(_, last)| {
             last.len() > 2 && last.bytes().all(|byte| byte.is_ascii_uppercase())
@@ -138,6 +143,34 @@ fn index_among(names: &[&str], word: &str) -> Option<usize> {
 }
 
 impl Parts {
+    /// Reads the most common spellings without a scanner: `2030-01-31`, then perhaps `T08:00:00` or ` 08:00:00`, then perhaps `Z`.
+    #[inline]
+    fn of_iso(text: &[u8]) -> Option<Parts> {
+        let two = |at: usize| {
+            let [tens, ones] = [text[at], text[at + 1]].map(|byte| byte.wrapping_sub(b'0'));
+            (tens < 10 && ones < 10).then(|| (10 * tens + ones).cast_signed())
+        };
+        let [_, _, _, _, b'-', _, _, b'-', _, _, rest @ ..] = text else {
+            return None;
+        };
+        let clock = match rest {
+            [] => None,
+            [b'T' | b' ', _, _, b':', _, _, b':', _, _, zone @ ..]
+                if matches!(zone, [] | [b'Z']) =>
+            {
+                Some(civil::Time::new(two(11)?, two(14)?, two(17)?, 0).ok()?)
+            }
+            _ => return None,
+        };
+        let year = 100 * i16::from(two(0)?) + i16::from(two(2)?);
+        Some(Parts {
+            date: Some(checked_date(year, two(5)?, two(8)?)?),
+            clock,
+            offset_seconds: text.ends_with(b"Z").then_some(0),
+            order: None,
+        })
+    }
+
     #[inline]
     pub(super) fn time(&self, spelling: &Spelling) -> Result<Time, Unreadable> {
         let clock = self.clock.unwrap_or_default();
