@@ -131,6 +131,9 @@ pub(crate) struct InjectArgs {
     /// How often a fault happens, and where; `hardened` mode guarantees protection only against `once` [default: once]
     #[arg(long, value_enum, value_name = "HOW", help_heading = CHOICE)]
     pub(crate) happening: Option<Happening>,
+    /// Test the code for the batches of a run; each input runs twice in a batch of its own
+    #[arg(long, conflicts_with_all = ["campaign", "repair"], hide_short_help = true)]
+    pub(crate) batches: bool,
     /// Let the process repair and scrub, and flip one more bit of its state before most inputs; SEED chooses these bits
     #[arg(long, value_name = "SEED", num_args = 0..=1, require_equals = true, default_missing_value = "0")]
     #[arg(conflicts_with = "load", help_heading = CHOICE)]

@@ -65,6 +65,7 @@ pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
         let workload = Workload::new(&program, &options, inputs.clone());
         let workload = match args.repair {
             Some(seed) => workload.and_then(|workload| workload.with_repair(seed)),
+            None if args.batches => workload.map(Workload::in_batches),
             None => workload,
         };
         workload.map_err(print::failed)

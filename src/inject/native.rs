@@ -41,6 +41,7 @@ pub(super) fn inject(
             executable: executable.clone(),
             mode,
             two_cores: args.two_cores,
+            batches: args.batches,
             parts: parts(args, mode)?,
             recovery: args.is_recovery(),
             resume: args.resume.as_ref().map(|path| resumed(path, args, mode)),

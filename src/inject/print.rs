@@ -71,6 +71,9 @@ pub(super) fn command(args: &InjectArgs) -> String {
             _ => format!(" {}", quoted(&word)),
         };
     }
+    if args.batches {
+        command += " --batches";
+    }
     if args.two_cores {
         command += " --two-cores";
     }

@@ -111,6 +111,7 @@ fn is_given(args: &InjectArgs, option: &str) -> bool {
         "--only" => args.only.is_some(),
         "--within" => args.within.is_some(),
         "--code" => args.code,
+        "--batches" => args.batches,
         "--two-cores" => args.two_cores,
         "--campaign" => args.campaign.is_some(),
         "--happening" => args.happening.is_some(),
@@ -144,6 +145,7 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
                 "--happening",
                 "--repair",
                 "--two-cores",
+                "--batches",
                 "--within",
                 "--code",
                 "--mutate",
@@ -179,6 +181,7 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
 /// Refuses the options that the campaign over a whole run has no use for.
 pub(crate) fn refuse_for_run(args: &InjectArgs) -> Result<(), Failed> {
     let unused = [
+        "--batches",
         "--campaign",
         "--happening",
         "--html",
@@ -248,6 +251,11 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
     {
         return Err(Failed::usage(
             "`--repair` has no effect on faults in messages and recoveries",
+        ));
+    }
+    if args.batches && matches!(task, Task::Messages | Task::Damage) {
+        return Err(Failed::usage(
+            "`--batches` has no effect on faults in messages",
         ));
     }
     if let Some(option) = first(task.ignores()) {

@@ -1,7 +1,8 @@
 //! Reads the inputs with two [`Feed`]s, for the commands that pass records on without running them.
 
-use super::{Feed, Reading, way_in};
+use super::{Feed, Reading};
 use crate::doubts::{Policy, Tally};
+use crate::read::intake::way_in;
 use crate::read::{Form, Parser, Step};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
@@ -22,11 +23,11 @@ pub struct Records<'a> {
 
 impl<'a> Records<'a> {
     pub fn open(reading: &'a Reading, whose: Whose<'a>) -> Result<Records<'a>, Unusable> {
-        let open = way_in();
-        let feed = || Feed::open(reading, vec![whose], open.clone());
+        let [first_open, second_open] = way_in();
+        let feed = |open| Feed::open(reading, vec![whose], open);
         let first = jsonl::first_ordinal(whose.program);
         Ok(Records {
-            feeds: [feed()?, feed()?],
+            feeds: [feed(first_open)?, feed(second_open)?],
             ordinals: [reading.is_rearranged().then_some(first); 2],
             doubts: Vec::new(),
             tally: Tally::default(),

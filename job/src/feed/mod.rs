@@ -8,13 +8,10 @@ mod known;
 mod ledger;
 mod reading;
 mod rows;
-mod way_in;
 
 pub(crate) use checked::unconfirmed;
 pub use checked::{Records, skippable};
 pub use reading::{OpenCopy, Reading, Source};
-pub(crate) use way_in::for_both_sides;
-pub use way_in::way_in;
 
 use crate::identity::entries::Earlier;
 use crate::identity::shapes::Shapes;
@@ -219,9 +216,8 @@ impl<'a> Feed<'a> {
         {
             if self.last.has_time && self.last.repeated.is_none() {
                 self.clock = self.clock.max(record.time);
-            } else if record.time != self.clock {
-                record.time = self.clock;
-                record.crc = record.matching_crc();
+            } else {
+                record.set_time(self.clock);
             }
         }
         Ok(step)

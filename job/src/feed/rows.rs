@@ -27,6 +27,7 @@ struct Row {
     time: u64,
     ordinal: u64,
     crc: u32,
+    is_unsealed: bool,
     frame: std::ops::Range<u32>,
     process: u32,
     position: Position,
@@ -59,6 +60,7 @@ impl Rows {
             time: record.time,
             ordinal: record.ordinal,
             crc: record.crc,
+            is_unsealed: record.is_unsealed,
             frame: start as u32..end,
             process: process as u32,
             position,
@@ -73,6 +75,7 @@ impl Rows {
         record.ordinal = row.ordinal;
         record.time = row.time;
         record.crc = row.crc;
+        record.is_unsealed = row.is_unsealed;
         self.frames[row.frame.start as usize..row.frame.end as usize].clone_into(&mut record.frame);
         Some((row.process as usize, row.position))
     }

@@ -4,6 +4,7 @@ use crate::options::name_in_files;
 use crate::options::settings::Setting;
 use clap::{Arg, ArgAction, Args, Command};
 use pasc_traces::phrase::{quoted, toml_value};
+use std::any::TypeId;
 use toml::de::{DeTable, DeValue};
 
 /// The declarations of some options, which say what form a key's value has.
@@ -19,7 +20,7 @@ pub(super) fn find<'c>(options: &'c Command, key: &str) -> Option<&'c Arg> {
 /// The error says what was expected instead of this value.
 pub(super) fn setting_of(option: &Arg, value: &DeValue) -> Result<Setting, &'static str> {
     let name = name_in_files(option.get_long().unwrap_or_default());
-    let is_switch = matches!(option.get_action(), ArgAction::SetTrue);
+    let is_switch = option.get_value_parser().type_id() == TypeId::of::<bool>();
     let is_repeatable = matches!(option.get_action(), ArgAction::Append);
     let form = option.get_value_names().and_then(<[_]>::first);
     let takes_pairs = form.is_some_and(|form| form.contains('='));

@@ -117,9 +117,9 @@ pub struct ProtectionArgs {
     /// Repair a damaged copy of the state, as a node does, instead of trapping
     #[arg(long, help_heading = FAULTS)]
     pub repair: bool,
-    /// Read, run and print on each of two physical cores, to catch a core that miscalculates (Linux)
-    #[arg(long, help_heading = FAULTS)]
-    pub two_cores: bool,
+    /// Fail unless the run has two physical cores, which catch a core that miscalculates; `=false` uses one [default: two if possible]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = FAULTS)]
+    pub two_cores: Option<bool>,
 }
 settings!(ProtectionArgs: mode, repair, two_cores);
 

@@ -113,6 +113,32 @@ impl Field for bool {
     }
 }
 
+/// A switch whose default is neither on nor off.
+impl Field for Option<bool> {
+    fn list(&self, name: &str, all: &mut Vec<Setting>) {
+        let values = if *self == Some(false) {
+            vec!["false".to_owned()]
+        } else {
+            Vec::new()
+        };
+        all.extend(self.map(|_| listed(name, &values)));
+    }
+
+    fn take_setting(&mut self, name: &str, setting: &Setting) -> Option<Result<(), String>> {
+        let mut is_on = false;
+        let taken = is_on.take_setting(name, setting)?;
+        Some(taken.map(|()| *self = Some(is_on)))
+    }
+
+    fn leave_open(&mut self, upper: &Self) {
+        self.take_if(|_| upper.is_some());
+    }
+
+    fn overlay(&mut self, upper: &Self) {
+        *self = upper.or(*self);
+    }
+}
+
 impl<T: Value> Field for Option<T> {
     fn list(&self, name: &str, all: &mut Vec<Setting>) {
         all.extend(self.is_some().then(|| listed(name, self.as_slice())));

@@ -32,12 +32,15 @@ impl<'p> Reader<'p> {
     }
 
     /// Another system's records go to the first process.
-    pub fn open_files(mut files: Files, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
-        files.open = intake::shared(files.open);
+    pub fn open_files(files: Files, processes: Vec<Whose<'p>>) -> Result<Reader<'p>, Unusable> {
+        let [first, second] = intake::shared(files.open.clone()).map(|open| Files {
+            open,
+            ..files.clone()
+        });
         Ok(Reader {
             parsers: [
-                Parser::open(files.clone(), processes.clone())?,
-                Parser::open(files, processes)?,
+                Parser::open(first, processes.clone())?,
+                Parser::open(second, processes)?,
             ],
             kept_bytes: None,
         })

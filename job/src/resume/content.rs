@@ -1,8 +1,9 @@
 //! Reads an input before the run does, to find out whether the state has it already.
 
-use crate::feed::{Reading, way_in};
+use crate::feed::Reading;
 use crate::identity::places::{is_pipe, name_of};
 use crate::identity::versions::{KeptFile, Version};
+use crate::read::intake::way_in;
 use crate::read::intake::{self, Opener};
 use crate::read::{Files, Parser, Step, as_seen, unpack};
 use crate::state::format::CountedFile;
@@ -196,7 +197,8 @@ pub(crate) fn keep_pipes(readings: [&mut Reading; 2]) -> Result<(), Failed> {
         twice_with_files("an input", |side| {
             let path = paths[side];
             let read = || {
-                Bounded::stream(open(path)?).read(MAX_PIPE_BYTES, "a pipe into a job with a state")
+                Bounded::stream(open[side](path)?)
+                    .read(MAX_PIPE_BYTES, "a pipe into a job with a state")
             };
             let bytes = read().map_err(|error| Failed::read(shown(path, "stdin"), &error))?;
             readings[side].pipes.insert(path.clone(), bytes.into());

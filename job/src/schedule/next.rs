@@ -12,6 +12,7 @@ use pasc_host::timers::Timers;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{MAX_TIME, Problem, Record, jsonl};
 use pasc_vm::end;
+use pasc_vm::frame::Frame;
 
 /// A report can send a message to `self` for each key, and each of those can lead to a few more.
 const CONSEQUENCES_PER_REPORTED: u64 = 8;
@@ -34,39 +35,60 @@ pub(super) enum Phase {
 
 impl Schedule<'_> {
     pub(crate) fn next_action(&mut self) -> Result<Action, Failed> {
+        match self.next_unsealed()? {
+            Action::Run { .. } => Ok(self.proposal()),
+            action => Ok(action),
+        }
+    }
+
+    /// Like [`Schedule::next_action`], but an input may lack its CRCs until [`Schedule::proposal`] is called.
+    pub(crate) fn next_unsealed(&mut self) -> Result<Action, Failed> {
         if self.is_waiting {
             return Err(Damaged("the order of the inputs").into());
         }
         loop {
-            if let Some(doubt) = self.feed.doubts.pop_front() {
+            if !self.feed.doubts.is_empty()
+                && let Some(doubt) = self.feed.doubts.pop_front()
+            {
                 return Ok(Action::Doubt(doubt.into()));
             }
             if self.has_ended() {
                 return Ok(Action::End);
             }
-            if !matches!(self.phase, Phase::Starting(_))
+            if !self.queue.is_empty()
+                && !matches!(self.phase, Phase::Starting(_))
                 && let Some((process, frame)) = self.queue.pop_front()
             {
                 return self.propose(process, Record::new(0, self.timeline.now, frame), None);
             }
             let phase = self.phase;
             match phase {
-                Phase::Reading => match self.feed.step_into(&mut self.next) {
-                    Ok(Step::Record(process, ())) if self.is_end(process, &self.next) => {
-                        let text = format!(
-                            "{}: a file cannot send the end of the input",
-                            self.feed.place()
-                        );
-                        return Ok(self.skip_or_stop(Problem::Malformed(text.into())));
+                Phase::After(until) | Phase::Last(until)
+                    if let Some((process, timer)) = self.fire(until) =>
+                {
+                    return self.propose(process, timer, Some(until));
+                }
+                Phase::Reading | Phase::After(_) => {
+                    self.phase = Phase::Reading;
+                    match self.feed.step_into(&mut self.next) {
+                        Ok(Step::Record(process, ())) if self.is_end(process, &self.next) => {
+                            return Ok(self.refuse_end());
+                        }
+                        Ok(Step::Record(process, ())) if self.feed.last.repeated.is_some() => {
+                            return Ok(Action::Try(process as u32));
+                        }
+                        Ok(Step::Record(process, ())) => self.hold(Some(process))?,
+                        Ok(Step::End) => self.hold(None)?,
+                        Ok(Step::Skipped) => return Ok(Action::Nothing),
+                        Err(problem) => return Ok(self.skip_or_stop(problem)),
                     }
-                    Ok(Step::Record(process, ())) if self.feed.last.repeated.is_some() => {
-                        return Ok(Action::Try(process as u32));
+                    // Most records need no further round.
+                    if let Phase::Before(time) = self.phase
+                        && self.feed.doubts.is_empty()
+                    {
+                        return self.fire_or_release(time);
                     }
-                    Ok(Step::Record(process, ())) => self.hold(Some(process))?,
-                    Ok(Step::End) => self.hold(None)?,
-                    Ok(Step::Skipped) => return Ok(Action::Nothing),
-                    Err(problem) => return Ok(self.skip_or_stop(problem)),
-                },
+                }
                 Phase::Starting(process) if process == self.members.len() => self.admit()?,
                 Phase::Starting(process) => {
                     self.phase = Phase::Starting(process + 1);
@@ -75,13 +97,7 @@ impl Schedule<'_> {
                         return self.propose(process, start, None);
                     }
                 }
-                Phase::Before(until) | Phase::After(until) | Phase::Last(until)
-                    if let Some((process, timer)) = self.fire(until) =>
-                {
-                    return self.propose(process, timer, Some(until));
-                }
-                Phase::Before(time) => return self.release(time),
-                Phase::After(_) => self.phase = Phase::Reading,
+                Phase::Before(time) => return self.fire_or_release(time),
                 Phase::Last(until) => {
                     self.timeline.now = self.timeline.now.max(until);
                     self.phase = Phase::Ending(0);
@@ -100,6 +116,13 @@ impl Schedule<'_> {
                 Phase::Ending(_) | Phase::Ended => self.end(),
             }
         }
+    }
+
+    #[cold]
+    fn refuse_end(&mut self) -> Action {
+        let place = self.feed.place();
+        let text = format!("{place}: a file cannot send the end of the input");
+        self.skip_or_stop(Problem::Malformed(text.into()))
     }
 
     #[inline]
@@ -240,10 +263,7 @@ impl Schedule<'_> {
         let record = &mut self.next;
         let late = self.timeline.late;
         let time = self.timeline.time_of(record.time, &self.feed, takes_late);
-        if time != record.time {
-            record.time = time;
-            record.crc = record.matching_crc();
-        }
+        record.set_time(time);
         self.phase = Phase::Before(time);
         if self.timeline.late > late {
             self.judge_lateness();
@@ -269,7 +289,11 @@ impl Schedule<'_> {
         }
     }
 
-    fn release(&mut self, time: u64) -> Result<Action, Failed> {
+    #[inline(always)]
+    fn fire_or_release(&mut self, time: u64) -> Result<Action, Failed> {
+        if let Some((process, timer)) = self.fire(time) {
+            return self.propose(process, timer, Some(time));
+        }
         let process = self.held.take().ok_or(Damaged("an input"))?;
         self.timeline.now = self.timeline.now.max(time);
         self.counts.records += 1;
@@ -326,10 +350,30 @@ impl Schedule<'_> {
             return Ok(Action::Nothing);
         }
         self.is_waiting = true;
-        Ok(Action::Run {
-            process: process as u32,
+        let process = process as u32;
+        Ok(Action::Run { process, crc: 0 })
+    }
+
+    /// Seals the proposed input.
+    pub(crate) fn proposal(&mut self) -> Action {
+        self.input.record.seal();
+        Action::Run {
+            process: self.input.process as u32,
             crc: self.input.record.crc,
-        })
+        }
+    }
+
+    /// Whether the proposed input can join a batch, which trusts its CRCs and has only the usual limits.
+    #[inline]
+    pub(crate) fn can_stage(&self) -> bool {
+        if !self.input.is_record {
+            return !self.is_ending() || self.counts.consequences > 1;
+        }
+        let Record {
+            frame, is_unsealed, ..
+        } = &self.input.record;
+        *is_unsealed
+            || self.feed.last.is_intact && (Timers::is_order(frame) || Frame::parse(frame).is_ok())
     }
 
     #[cold]

@@ -20,7 +20,9 @@ const OUTPUT: Damaged = Damaged("an output");
 
 impl<'a> Schedule<'a> {
     /// Takes the result of the proposed input, or the code of its runtime error. `emit` gets each message that is an output of the run.
-    pub(crate) fn take(
+    /// `SHARED` says that the other side gets the same bytes, so that only their CRCs protect them.
+    #[inline(always)]
+    pub(crate) fn take<const SHARED: bool>(
         &mut self,
         handled: Result<&Handled, ErrorCode>,
         mut emit: impl FnMut(Whose<'a>, &Frame, &[u8]) -> Result<(), Failed>,
@@ -50,14 +52,14 @@ impl<'a> Schedule<'a> {
             Ok(Handled::Done { handler, outputs }) => {
                 member.did.handled += 1;
                 member.committed = record.ordinal;
-                if Timers::is_order(&record.frame) {
+                if self.input.is_record && Timers::is_order(&record.frame) {
                     member.timers.fired(&record.frame);
                 }
                 *member.ran.get_mut(handler.0 as usize).ok_or(OUTPUT)? += 1;
                 let kind = member.whose.program.handlers[handler.0 as usize].kind;
                 self.check_clock(kind);
                 for bytes in *outputs {
-                    self.route(bytes, &mut emit)?;
+                    self.route::<SHARED>(bytes, &mut emit)?;
                 }
                 if self.counts.consequences == 1 && self.is_report() {
                     self.reported = self.queue.len() as u64;
@@ -109,7 +111,7 @@ impl<'a> Schedule<'a> {
 
     /// Keeps a timer order, emits a message, and queues one that a process of this run will handle.
     #[inline(never)]
-    fn route(
+    fn route<const SHARED: bool>(
         &mut self,
         bytes: &[u8],
         emit: &mut impl FnMut(Whose<'a>, &Frame, &[u8]) -> Result<(), Failed>,
@@ -119,11 +121,18 @@ impl<'a> Schedule<'a> {
         if Timers::is_order(bytes) {
             // The check comes last, so that it covers the copy.
             sender.timers.take(bytes);
-            Order::parse(bytes).map_err(|_| OUTPUT)?;
+            if SHARED {
+                Order::parse(bytes).map_err(|_| OUTPUT)?;
+            }
             return Ok(());
         }
         sender.did.sent += 1;
-        let frame = Frame::parse(bytes).map_err(|_| OUTPUT)?;
+        let frame = if SHARED {
+            Frame::parse(bytes)
+        } else {
+            Frame::parse_trusted(bytes)
+        };
+        let frame = frame.map_err(|_| OUTPUT)?;
         let receiver = self
             .members
             .iter()
@@ -148,6 +157,7 @@ impl<'a> Schedule<'a> {
         machine: &mut Process,
     ) -> Result<(), Failed> {
         let ordinal = self.members[process].committed + 1;
+        self.next.seal();
         let record = Record::new(ordinal, self.timeline.now, self.next.frame.clone());
         let mut batch = Batch::default();
         let end = machine.vm.query(&record.input(), &mut batch);
@@ -162,9 +172,13 @@ impl<'a> Schedule<'a> {
     }
 
     /// Checks that the machine has committed exactly the inputs that this schedule thinks, and that the schedule has got all their outputs.
-    pub(crate) fn check_counts(&self, machines: &mut Machines) -> Result<(), Failed> {
-        let member = &self.members[self.input.process];
-        let vm = &mut machines[self.input.process].vm;
+    pub(crate) fn check_counts(
+        &self,
+        process: usize,
+        machines: &mut Machines,
+    ) -> Result<(), Failed> {
+        let member = &self.members[process];
+        let vm = &mut machines[process].vm;
         if (vm.last_input().0, vm.sent()) != (member.committed, member.outputs) {
             return Err(Damaged("a count of inputs or outputs").into());
         }

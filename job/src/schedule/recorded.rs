@@ -42,11 +42,16 @@ impl Recorded {
         if plan.timers.is_none() && Timers::is_order(&record.frame) {
             *self = Recorded::ALL;
         }
+        let parse = if record.is_unsealed {
+            Frame::parse_trusted
+        } else {
+            Frame::parse
+        };
         // The search saves most records from being parsed.
         let is_own = memchr::memmem::find_iter(&record.frame, own)
             .nth(1)
             .is_some()
-            && Frame::parse(&record.frame).is_ok_and(|frame| frame.sender == own);
+            && parse(&record.frame).is_ok_and(|frame| frame.sender == own);
         self.own_messages |= is_own;
         is_own
     }

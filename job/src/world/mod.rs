@@ -11,9 +11,12 @@
 //! | a copy or an entry joins the history | the same, with the second side's digest or text |
 //! | the run ends well | both sides have reached the end, and the machine code is unchanged |
 //!
-//! In `plain` mode there is only one side. With `--two-cores`, the second side takes its steps on the core of lane B. So whatever makes or
-//! copies a side's bytes must run in [`agreed`] or [`twice`].
+//! Most inputs run in a [`batch`] instead, where each side has its own lane.
+//!
+//! In `plain` mode there is only one side. On two cores, the second side takes its steps on the core of lane B. So whatever makes or
+//! copies a side's bytes must run in a batch, in [`agreed`] or in [`twice`].
 
+mod batch;
 mod losses;
 mod prompt;
 mod repeat;
@@ -39,21 +42,23 @@ use crate::read::Parser;
 use crate::schedule::Action;
 use crate::state::commit::Commit;
 use crate::{code_check, limits};
+use batch::{CODE_LOADED, Pace};
 use pasc_console::draft::Draft;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
-use pasc_console::output::begin_records;
 use pasc_console::progress::Progress;
 use pasc_console::report::{count_grouped, say};
 use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
-use pasc_host::sides::twice;
+use pasc_host::sides::{on_second_core, twice};
 use pasc_traces::Problem;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting};
+use pasc_vm::instructions::Instruction;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Failure, Handled};
+use pasc_vm::program::natives::Native;
 use side::Side;
 use std::sync::Arc;
 use std::time::Instant;
@@ -71,8 +76,8 @@ pub struct World<'a> {
     is_answered: bool,
     /// Whether a full state has been reported.
     was_full: bool,
-    /// Whether anything has gone to stdout.
-    has_printed: bool,
+    /// Whether a batch has failed to commit.
+    is_abandoned: bool,
     code: Code,
     progress: Progress,
     share: Arc<prompt::Share>,
@@ -99,6 +104,11 @@ fn agreed<'a, T: PartialEq + Send>(
     result.map_err(|Boxed(failed)| *failed)
 }
 
+fn is_observed<T>((_, instruction): (T, Instruction)) -> bool {
+    matches!(instruction, Instruction::Native { which, .. }
+        if matches!(Native::from_number(which.0), Some(Native::Reach | Native::Show)))
+}
+
 /// Keeps the results of the sides small, because each input moves several of them.
 struct Boxed(Box<Failed>);
 
@@ -118,9 +128,14 @@ impl<'a> World<'a> {
         })?;
         watcher.begin(self)?;
         self.pass_on()?;
+        let mut pace = Pace::new().filter(|_| self.can_batch(watcher.role()));
         while !self.is_closed() && !self.is_answered() {
             self.stop_if_interrupted()?;
-            match self.next_action()? {
+            let action = match &mut pace {
+                Some(pace) => self.run_batch(pace)?,
+                None => self.next_action()?,
+            };
+            match action {
                 Action::Run { .. } => self.run_input(watcher)?,
                 Action::Try(process) => self.try_known(process as usize)?,
                 Action::Nothing => {}
@@ -128,6 +143,9 @@ impl<'a> World<'a> {
                 Action::Stop(problem) => return self.stop_reading(*problem),
                 Action::End => break,
             }
+        }
+        if !self.role.injects_faults {
+            self.check_all_counts()?;
         }
         if self.schedule().is_complete()
             && let Some(doubt) = self.dropped_entries(&earlier)?
@@ -143,6 +161,34 @@ impl<'a> World<'a> {
             }
         }
         watcher.end(self)
+    }
+
+    /// A batch shows nobody its single inputs, so it does not suit `debug`, coverage or most watchers.
+    fn can_batch(&self, role: Role) -> bool {
+        let plan = self.schedule().plan;
+        self.sides.len() == 2
+            && !role.follows_inputs
+            && plan.delivery != Delivery::Withhold
+            && !plan.reports.state_changes
+            && !plan
+                .subjects
+                .iter()
+                .flat_map(|it| it.program.instructions())
+                .any(is_observed)
+    }
+
+    /// Only compares, so it is not worth a trip to the second core.
+    fn check_counts(&mut self, process: usize) -> Result<(), Failed> {
+        for side in &self.sides {
+            if side.schedule.plan.mode != ModeName::Plain {
+                side.schedule.check_counts(process, &mut self.machines)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check_all_counts(&mut self) -> Result<(), Failed> {
+        (0..self.machines.len()).try_for_each(|process| self.check_counts(process))
     }
 
     /// Each side asks the machine. If their answers differ, so do their next actions.
@@ -163,9 +209,10 @@ impl<'a> World<'a> {
     fn next_action(&mut self) -> Result<Action, Failed> {
         let mut shortage = None;
         let action = agreed(&mut self.sides, "an input", |side| {
-            let action = side.next_action();
+            let action = side.schedule.next_action();
+            let action = side.judged(action);
             if let Ok(Action::Stop(problem)) = &action
-                && matches!(&**problem, Problem::Broken(why) if why.is_from_system())
+                && problem.is_from_system()
             {
                 shortage = Some(problem.clone());
             }
@@ -227,9 +274,9 @@ impl<'a> World<'a> {
     }
 
     fn run_input(&mut self, watcher: &mut dyn Watcher<'a>) -> Result<(), Failed> {
-        self.progress.step_with(|| self.share.percent());
-        // The first inputs load most of the code that the run needs.
-        if matches!(self.schedule().counts.inputs, 2 | 100 | 10_000) {
+        let inputs = self.schedule().counts.inputs;
+        self.progress.advance_to(inputs, || self.share.percent());
+        if CODE_LOADED.contains(&inputs) {
             code_check::add_new()?;
         }
         watcher.before_input(self)?;
@@ -245,12 +292,7 @@ impl<'a> World<'a> {
         if self.schedule().members[process].has_stopped {
             return Ok(());
         }
-        // This only compares, so it is not worth a trip to the second core.
-        for side in &self.sides {
-            if side.schedule.plan.mode != ModeName::Plain {
-                side.schedule.check_counts(&mut self.machines)?;
-            }
-        }
+        self.check_counts(process)?;
         if self.sides.iter().any(Side::prints_changes) {
             agreed(&mut self.sides, "an output", |side| {
                 side.print_changes(&mut self.machines)
@@ -303,8 +345,8 @@ impl<'a> World<'a> {
         let process = schedule.input.process;
         let handled = watcher.run(schedule, &mut self.machines[process]);
         let taken = agreed(&mut self.sides, "an output", |side| match &handled {
-            Ok(handled) => side.take(Ok(handled)),
-            Err(Failure::Error(error)) => side.take(Err(error.code)),
+            Ok(handled) => side.take::<true>(Ok(handled)),
+            Err(Failure::Error(error)) => side.take::<true>(Err(error.code)),
             Err(Failure::Trap(_) | Failure::Stopped) => Ok(()),
         });
         let is_unhandled = matches!(handled, Ok(Handled::Unhandled(_)));
@@ -343,39 +385,22 @@ impl<'a> World<'a> {
     /// Moves what the sides have printed to stdout's buffers.
     #[inline]
     fn pass_on(&mut self) -> Result<(), Failed> {
-        if !self.has_printed && !self.sides[0].stdout.printed.is_empty() {
-            if self
-                .sides
-                .iter()
-                .all(|side| side.schedule.plan.delivery == Delivery::Keep)
-            {
-                return Ok(());
-            }
-            self.begin_printing();
+        if self.sides.iter().all(|side| side.stdout.printed.is_empty()) {
+            return Ok(());
         }
-        let out = &self.out;
+        let slot = |side| prompt::Slot::new(&self.out, side, &self.share);
         match &mut self.sides[..] {
-            [first, second]
-                if first.stdout.printed.is_empty() && second.stdout.printed.is_empty() =>
-            {
-                Ok(())
+            [first, second] => {
+                slot(0).post(first);
+                let slot = slot(1);
+                on_second_core(|| slot.post(second));
             }
-            [first, second] => out
-                .lock()
-                .take_both([&mut first.stdout.printed, &mut second.stdout.printed]),
-            sides => out
-                .lock()
-                .write(sides[0].stdout.printed.drain(..).as_slice()),
+            sides => {
+                slot(0).post(&mut sides[0]);
+                self.out.lock().mirror();
+            }
         }
-    }
-
-    /// With checksums, the missing last line already tells a reader of a failure.
-    #[cold]
-    fn begin_printing(&mut self) {
-        self.has_printed = true;
-        if !self.schedule().plan.stdout.has_checksums {
-            begin_records();
-        }
+        self.out.lock().flush_if_full()
     }
 
     pub fn flush(&self) -> Result<(), Failed> {
@@ -397,7 +422,7 @@ impl<'a> World<'a> {
     fn show_repairs(&mut self) -> Result<(), Failed> {
         let schedule = &self.sides[0].schedule;
         if schedule.plan.repairs {
-            for repair in self.machines[schedule.input.process].take_repairs() {
+            for repair in Vec::from_iter(self.machines.iter_mut().flat_map(Process::take_repairs)) {
                 self.tell(format!("warning: {}: {repair}", schedule.place()))?;
             }
         }

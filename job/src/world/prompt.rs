@@ -1,7 +1,9 @@
 //! The files of a run, as the system gives them. Finished outputs leave before every call that can block, whichever stage above makes it.
 
-use crate::read::intake::{Source, SystemFile};
-use pasc_console::output::Standard;
+use super::side::Side;
+use crate::plan::Delivery;
+use crate::read::intake::{self, Opener, Source, SystemFile};
+use pasc_console::output::{Standard, begin_records};
 use std::fs::Metadata;
 use std::io::{self, Read};
 use std::path::{Path, PathBuf};
@@ -42,12 +44,71 @@ impl Share {
     }
 }
 
+/// Where one side of a batch leaves its text for stdout.
+pub(super) struct Slot<'o> {
+    out: &'o Shared,
+    side: usize,
+    /// Whether reading can block, so that the text must be there after each input.
+    pub(super) is_prompt: bool,
+}
+
+impl<'o> Slot<'o> {
+    pub(super) fn new(out: &'o Shared, side: usize, share: &Share) -> Slot<'o> {
+        let is_prompt = share.all_bytes.is_none();
+        Slot {
+            out,
+            side,
+            is_prompt,
+        }
+    }
+
+    #[inline]
+    pub(super) fn post(&self, side: &mut Side) {
+        let plan = side.schedule.plan;
+        if side.stdout.printed.is_empty() || plan.delivery == Delivery::Keep {
+            return;
+        }
+        // With checksums, the missing last line already tells a reader of a failure.
+        if !std::mem::replace(&mut side.has_printed, true) && !plan.stdout.has_checksums {
+            begin_records();
+        }
+        self.out
+            .lock()
+            .take_one(self.side, &mut side.stdout.printed);
+    }
+}
+
+/// Counts what one side reads of a regular file.
+struct Counted(Box<dyn Source>, Arc<Share>);
+
+impl Source for Counted {}
+
+impl Read for Counted {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let count = self.0.read(buffer)?;
+        self.1.read_bytes.fetch_add(count as u64, Relaxed);
+        Ok(count)
+    }
+}
+
 struct Prompt {
     file: SystemFile,
     out: Shared,
     share: Arc<Share>,
     /// Whether a peek has already waited for the next read.
     is_ready: bool,
+}
+
+/// An opener for each side. One may wait for the other to open a named pipe, so each flushes first.
+pub(super) fn for_both_sides(open: Opener, out: &Shared) -> [Opener; 2] {
+    intake::shared(open).map(|open| -> Opener {
+        let out = out.clone();
+        Arc::new(move |path| {
+            // The side that opens the file meets the same error.
+            let _ = flush(&out);
+            open(path)
+        })
+    })
 }
 
 /// Opens a file, or stdin for `-`.
@@ -65,7 +126,8 @@ pub(super) fn open(path: &Path, out: &Shared, share: &Arc<Share>) -> io::Result<
 /// The error only stops the parser. The run then flushes again, and reports the real cause.
 fn flush(out: &Shared) -> io::Result<()> {
     let mut out = out.lock();
-    if out.flush().is_err() || out.is_closed() {
+    // The side that is behind flushes when it gets here.
+    if out.is_even() && out.flush().is_err() || out.is_closed() {
         return Err(io::Error::other("the outputs cannot be written"));
     }
     Ok(())
@@ -89,8 +151,11 @@ impl Source for Prompt {
         self.file.peek(buffer)
     }
 
-    fn was_modified(&self) -> bool {
-        self.file.was_modified()
+    fn twins(&self) -> Option<io::Result<[Box<dyn Source>; 2]>> {
+        let counted = |[first, second]: [Box<dyn Source>; 2]| -> [Box<dyn Source>; 2] {
+            [Box::new(Counted(first, self.share.clone())), second]
+        };
+        Some(self.file.twins()?.map(counted))
     }
 }
 

@@ -49,7 +49,10 @@ impl<'a> World<'a> {
         } else {
             self.has_reason_to_fail()
         };
-        if is_believed && !failures.iter().any(|failed| self.is_real_damage(failed)) {
+        if is_believed
+            && !self.is_abandoned
+            && !failures.iter().any(|failed| self.is_real_damage(failed))
+        {
             failures.extend(self.print_totals().err());
         }
         failures.extend(self.flush_if_code_is_intact().err());
@@ -111,6 +114,7 @@ impl<'a> World<'a> {
         self.sides.iter().all(|side| side.schedule.has_failed)
             || interrupt::is_requested()
             || self.role.can_fail
+            || self.is_abandoned
     }
 
     fn print_totals(&mut self) -> Result<(), Failed> {

@@ -92,10 +92,14 @@ impl<'a> Channel<'a> {
     }
 }
 
+/// On cache lines of its own, because the sides work at the same time.
+#[repr(align(128))]
 pub(super) struct Side<'a> {
     pub(super) schedule: Schedule<'a>,
     pub(super) tally: Tally,
     pub(super) stdout: Channel<'a>,
+    /// Whether anything has gone to stdout.
+    pub(super) has_printed: bool,
     pub(super) results: Vec<Channel<'a>>,
     /// The frames for the watcher, until the world takes them.
     pub(super) withheld: Vec<Vec<u8>>,
@@ -113,6 +117,7 @@ impl<'a> Side<'a> {
         let results = results.map(|result| Channel::open(&result.printing, &all, has_state));
         Ok(Side {
             stdout: Channel::open(&plan.stdout, &all, false)?,
+            has_printed: false,
             results: results.collect::<Result<_, _>>()?,
             shown: vec![None; all.len()],
             schedule: Schedule::new(plan, Feed::open(&plan.reading, all, open)?),
@@ -132,15 +137,15 @@ impl<'a> Side<'a> {
             self.schedule.members[0].timers = Timers::new(&armed);
         }
         if self.schedule.plan.state.is_some() {
-            self.schedule.check_counts(machines)?;
+            self.schedule.check_counts(0, machines)?;
         }
         self.print_changes(machines)
     }
 
     /// A doubt is an action only if it is to be shown as a warning.
-    #[inline]
-    pub(super) fn next_action(&mut self) -> Result<Action, Failed> {
-        match self.schedule.next_action() {
+    #[inline(always)]
+    pub(super) fn judged(&mut self, action: Result<Action, Failed>) -> Result<Action, Failed> {
+        match action {
             Ok(Action::Doubt(doubt)) if !self.judge(&doubt)? => Ok(Action::Nothing),
             action => action,
         }
@@ -155,24 +160,29 @@ impl<'a> Side<'a> {
     }
 
     /// Takes the result of the proposed input, and prints each message where it belongs.
-    pub(super) fn take(&mut self, handled: Result<&Handled, ErrorCode>) -> Result<(), Failed> {
+    #[inline]
+    pub(super) fn take<const SHARED: bool>(
+        &mut self,
+        handled: Result<&Handled, ErrorCode>,
+    ) -> Result<(), Failed> {
         let is_withheld = self.schedule.plan.delivery == Delivery::Withhold;
         let mut has_invalid_date = false;
-        self.schedule.take(handled, |whose, frame, bytes| {
-            if let Some(hasher) = &mut self.messages {
-                add_message(hasher, frame);
-            }
-            let mut results = self.results.iter_mut();
-            let result = results.find(|result| result.printer.takes(frame));
-            let channel = result.unwrap_or(&mut self.stdout);
-            if !is_withheld {
-                has_invalid_date |= channel.print_frame(whose, frame, bytes)?;
-            } else if channel.printer.takes(frame) {
-                has_invalid_date |= has_invalid_date_in(whose.program, frame);
-                self.withheld.push(bytes.to_vec());
-            }
-            Ok(())
-        })?;
+        self.schedule
+            .take::<SHARED>(handled, |whose, frame, bytes| {
+                if let Some(hasher) = &mut self.messages {
+                    add_message(hasher, frame);
+                }
+                let mut results = self.results.iter_mut();
+                let result = results.find(|result| result.printer.takes(frame));
+                let channel = result.unwrap_or(&mut self.stdout);
+                if !is_withheld {
+                    has_invalid_date |= channel.print_frame(whose, frame, bytes)?;
+                } else if channel.printer.takes(frame) {
+                    has_invalid_date |= has_invalid_date_in(whose.program, frame);
+                    self.withheld.push(bytes.to_vec());
+                }
+                Ok(())
+            })?;
         if has_invalid_date {
             self.doubt_invalid_date();
         }

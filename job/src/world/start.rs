@@ -2,7 +2,6 @@
 
 use super::side::Side;
 use super::{Role, Watcher, World, prompt, results};
-use crate::feed::for_both_sides;
 use crate::machine::{Process, Subject, not_started};
 use crate::plan::Plan;
 use crate::read::intake::Opener;
@@ -74,7 +73,7 @@ pub(super) fn open<'a>(
         role: Role::default(),
         is_answered: false,
         was_full: false,
-        has_printed: false,
+        is_abandoned: false,
         code: Code::Done,
         progress: Progress::of("input"),
         share,
@@ -87,15 +86,15 @@ fn open_sides<'a>(
     out: &prompt::Shared,
     share: &Arc<prompt::Share>,
 ) -> Result<Vec<Side<'a>>, Failed> {
-    let (out, share) = (out.clone(), share.clone());
-    let open: Opener = Arc::new(move |path| prompt::open(path, &out, &share));
+    let (own_out, share) = (out.clone(), share.clone());
+    let open: Opener = Arc::new(move |path| prompt::open(path, &own_out, &share));
     if plans[0].mode == ModeName::Plain {
         return Ok(vec![Side::open(&plans[0], open)?]);
     }
-    let open = for_both_sides(open);
+    let open = prompt::for_both_sides(open, out);
     let mut sides = Vec::new();
     twice_with_files("an input", |side| {
-        Side::open(&plans[side], open.clone()).map(|opened| sides.push(opened))
+        Side::open(&plans[side], open[side].clone()).map(|opened| sides.push(opened))
     })?;
     Ok(sides)
 }

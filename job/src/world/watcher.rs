@@ -20,6 +20,8 @@ pub enum Rejection {
 /// What a run has to expect from its watcher.
 #[derive(Clone, Copy, Default)]
 pub struct Role {
+    /// It needs to see each input, so the run has no batches.
+    pub follows_inputs: bool,
     /// It flips bits, so a trap is no news, and the other processes go on.
     pub injects_faults: bool,
     /// It can fail the run without the sides.

@@ -9,6 +9,7 @@ use pasc_vm::timer::{Order, start_input};
 use pasc_vm::types::TypeId;
 use pasc_vm::{Program, Value as Stored, wire};
 
+use crate::batches::{self, Single};
 use crate::compare::{Difference, Kind, Tally};
 use crate::reference::{Input, Transcript, Turn, Value, World};
 
@@ -23,6 +24,7 @@ struct Machine<'a, M: Mode> {
     may_reach_limits: bool,
     /// The state after the last input.
     variables: Vec<Stored>,
+    singles: Vec<Single>,
 }
 
 pub(crate) fn replay<M: Mode>(
@@ -50,6 +52,7 @@ pub(crate) fn replay<M: Mode>(
         timers: Timers::default(),
         may_reach_limits,
         variables: Vec::new(),
+        singles: Vec::new(),
     };
     machine.check_state(initial).map_err(at_start)?;
     for (number, turn) in (1..).zip(&transcript.turns) {
@@ -68,6 +71,9 @@ pub(crate) fn replay<M: Mode>(
         tally.inputs += 1;
         tally.errors += usize::from(turn.error.is_some());
     }
+    let words = machine.process.copies()[0];
+    let batched = batches::check(program, &options, &machine.singles, words);
+    batched.map_err(|problem| Difference::new(Kind::Behaviour, problem))?;
     Ok(tally)
 }
 
@@ -171,7 +177,14 @@ impl<M: Mode> Machine<'_, M> {
         };
         let input = process::Input::new(number, turn.now as u64, &bytes);
         let mut frames = Vec::new();
-        match self.process.handle(&input) {
+        let handled = self.process.handle(&input);
+        self.singles.push(Single {
+            ordinal: number,
+            time: input.time,
+            frame: bytes.clone(),
+            outcome: batches::outcome(&handled),
+        });
+        match handled {
             Ok(Handled::Done { outputs, .. }) => {
                 for output in outputs {
                     match Timers::is_order(output) {

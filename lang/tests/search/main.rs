@@ -10,6 +10,7 @@
     reason = "the search reads files, uses threads and prints its results"
 )]
 
+mod batches;
 mod compare;
 mod large;
 mod machine;

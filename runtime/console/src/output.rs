@@ -52,15 +52,24 @@ impl Standard {
         Ok(())
     }
 
-    /// Empties two copies of a result that were made independently. They are written only if they are the same.
-    pub fn take_both(&mut self, [first, second]: [&mut Vec<u8>; 2]) -> Result<(), Failed> {
-        self.write_both([first, second])?;
-        first.clear();
-        second.clear();
-        Ok(())
+    /// Empties one side's copy of a result. It is written only once the other side has given the same bytes.
+    pub fn take_one(&mut self, side: usize, bytes: &mut Vec<u8>) {
+        self.out.buffer(side).append(bytes);
     }
 
-    /// Like [`Standard::take_both`], but leaves the copies as they are.
+    /// For a command that has only the first side.
+    pub fn mirror(&mut self) {
+        let known = self.out.buffer(1).len();
+        let new = self.out.buffer(0).get(known..).unwrap_or_default().to_vec();
+        self.out.buffer(1).extend(new);
+    }
+
+    /// Whether neither side is ahead.
+    pub fn is_even(&mut self) -> bool {
+        self.out.buffer(0).len() == self.out.buffer(1).len()
+    }
+
+    /// Takes two copies of a result that were made independently. They are written only if they are the same.
     #[inline]
     pub fn write_both(&mut self, [first, second]: [&[u8]; 2]) -> Result<(), Failed> {
         self.out.buffer(0).extend_from_slice(first);
@@ -73,7 +82,7 @@ impl Standard {
         self.out.discard();
     }
 
-    fn flush_if_full(&mut self) -> Result<(), Failed> {
+    pub fn flush_if_full(&mut self) -> Result<(), Failed> {
         match self.out.buffer(0).len() {
             1.. if stdout_is_closed() => Err(Failed::io(
                 "stdout is closed; send it to a file, or to /dev/null if you do not need it",

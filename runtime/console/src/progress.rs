@@ -67,14 +67,13 @@ impl Progress {
 
     /// Counts one more.
     pub fn step(&mut self) {
-        self.step_with(|| None);
+        self.advance_to(self.steps + 1, || None);
     }
 
-    /// Like [`Progress::step`]. `percent` says how much of the files has been read, if that is known.
+    /// `percent` says how much of the files has been read, if that is known.
     #[inline]
-    pub fn step_with(&mut self, percent: impl FnOnce() -> Option<u64>) {
-        self.steps += 1;
-        if self.steps.is_multiple_of(STEPS) {
+    pub fn advance_to(&mut self, steps: u64, percent: impl FnOnce() -> Option<u64>) {
+        if std::mem::replace(&mut self.steps, steps) / STEPS != steps / STEPS {
             self.show(percent());
         }
     }

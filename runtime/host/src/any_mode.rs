@@ -7,8 +7,8 @@ use pasc_vm::limits::Limits;
 use pasc_vm::memory::reclaim::{Reclaim, Usage};
 use pasc_vm::mirror::{Difference, Mirror};
 use pasc_vm::process::{
-    Batch, Damage, Described, End, Failure, Finding, Handled, Input, Location, Mode, Options,
-    Outputs, Owner, Process, Receipt, Statistics,
+    Batch, Damage, Described, End, Failure, Finding, Half, Handled, Input, Location, Mode, Options,
+    Outputs, Owner, Process, Receipt, Staged, Statistics,
 };
 use pasc_vm::program::HandlerId;
 use pasc_vm::record::stream::{Head, Image, Tail};
@@ -56,6 +56,9 @@ forward! {
     fn query(self: &mut Self, input: &Input, batch: &mut Batch) -> Result<Option<End>, Failure>;
     fn probe(self: &mut Self, handler: HandlerId) -> Result<(Option<u64>, Outputs<'_>), Failure>;
     fn check_invariants(self: &mut Self, invariants: &[HandlerId]) -> Result<Vec<Finding>, Failure>;
+    fn stage(self: &mut Self, inputs: [&Input; 2]) -> [Option<Staged<'_>>; 2];
+    fn halves(self: &mut Self) -> Option<[Half<'_>; 2]>;
+    fn commit_staged(self: &mut Self, counts: [u64; 2]) -> Result<(), Failure>;
     fn spoil(self: &mut Self);
     fn set_limits(self: &mut Self, limits: &Limits);
     fn explain_limits(self: &mut Self);

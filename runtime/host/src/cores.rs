@@ -10,9 +10,11 @@ use std::sync::{OnceLock, mpsc};
 use std::thread::{self, Thread};
 use std::time::{Duration, Instant};
 
-/// How long the second thread spins for more work, and how long the first spins for it to finish.
-const IDLE_SPIN: Duration = Duration::from_micros(100);
-const BUSY_SPIN: Duration = Duration::from_millis(1);
+/// How long the second thread spins for more work, and how long the first spins for it to finish. A node's cores meet for each message.
+const NODE_SPINS: [Duration; 2] = [Duration::from_micros(100), Duration::from_millis(1)];
+const RUN_SPINS: [Duration; 2] = [Duration::from_micros(30); 2];
+/// A side of a run may move among this many cores, so that many runs at once do not crowd on a few.
+const CORES_PER_SIDE: usize = 8;
 /// The second thread compiles and runs what the main thread does.
 const STACK_BYTES: usize = 64 << 20;
 
@@ -40,22 +42,39 @@ pub fn use_two_cores() -> Result<[usize; 2], NoSecondCore> {
         let is_ours = has_second_core().then_some(cores);
         return is_ours.ok_or_else(|| "another thread already uses two cores".to_owned().into());
     }
-    let cores @ [first, second] = system::choose()?;
+    let cores = system::choose(1)?;
+    let chosen = cores.each_ref().map(|cores| cores[0]);
+    start(cores, NODE_SPINS)?;
+    Ok(*CORES.get_or_init(|| chosen))
+}
+
+/// Like [`use_two_cores`], but each lane gets several cores if there are enough.
+pub(crate) fn share_out_cores() -> Result<(), NoSecondCore> {
+    if has_second_core() {
+        return Ok(());
+    }
+    start(system::choose(CORES_PER_SIDE)?, RUN_SPINS)
+}
+
+fn start(
+    [first, second]: [Vec<usize>; 2],
+    [idle_spin, spin]: [Duration; 2],
+) -> Result<(), NoSecondCore> {
     let job: &'static Job = Box::leak(Box::default());
     let (caller, (tell, told)) = (thread::current(), mpsc::channel());
     let builder = thread::Builder::new().name(THREAD_NAME.to_owned());
     let worker = builder.stack_size(STACK_BYTES).spawn(move || {
-        let pinned = system::pin(second);
+        let pinned = system::pin(&second);
         if pinned.is_ok() & tell.send(pinned).is_ok() {
-            job.serve(&caller);
+            job.serve(&caller, idle_spin);
         }
     });
     let worker = worker.map_err(NoSecondCore::NoThread)?;
     told.recv().map_err(|error| error.to_string())??;
-    system::pin(first)?;
+    system::pin(&first)?;
     let worker = worker.thread().clone();
-    set_second_core(Some(Box::leak(Box::new(Partner { job, worker }))));
-    Ok(*CORES.get_or_init(|| cores))
+    set_second_core(Some(Box::leak(Box::new(Partner { job, worker, spin }))));
+    Ok(())
 }
 
 /// Lets this thread run on any processor again. Threads and restarts inherit the core of their parent otherwise. A signal
@@ -75,7 +94,7 @@ pub fn lane_cores() -> Option<[usize; 2]> {
 pub fn move_to_lane(lane: usize) {
     if let Some(cores) = lane_cores() {
         // The main thread has been allowed to do the same.
-        let _ = system::pin(cores[lane]);
+        let _ = system::pin(&[cores[lane]]);
     }
 }
 
@@ -84,7 +103,7 @@ pub fn pin_lanes() -> Result<(), String> {
     let Some([a, b]) = lane_cores().filter(|_| has_second_core()) else {
         return Ok(());
     };
-    let (a, b) = on_each(|| system::pin(a), || system::pin(b));
+    let (a, b) = on_each(|| system::pin(&[a]), || system::pin(&[b]));
     a.and(b)
         .map_err(|why| format!("a lane has lost its core: {why}"))
 }
@@ -111,10 +130,10 @@ struct Job {
 
 impl Job {
     #[allow(unsafe_code, reason = "a lasting thread cannot borrow in safe Rust")]
-    fn serve(&self, caller: &Thread) -> ! {
+    fn serve(&self, caller: &Thread, spin: Duration) -> ! {
         loop {
             let posted = || self.work.load(Ordering::Acquire);
-            wait_until(IDLE_SPIN, || !posted().is_null());
+            wait_until(spin, || !posted().is_null());
             // SAFETY: `join` stores the address of a `Work` that it holds exclusively, and neither uses it nor returns, not
             // even by a panic, until this thread has stored null.
             let work = unsafe { &mut *posted().cast::<Work>() };
@@ -131,6 +150,7 @@ impl Job {
 struct Partner {
     job: &'static Job,
     worker: Thread,
+    spin: Duration,
 }
 
 impl SecondCore for Partner {
@@ -139,7 +159,7 @@ impl SecondCore for Partner {
         work.store((&raw mut there).cast(), Ordering::Release);
         self.worker.unpark();
         let ended = catch_unwind(AssertUnwindSafe(here));
-        wait_until(BUSY_SPIN, || work.load(Ordering::Acquire).is_null());
+        wait_until(self.spin, || work.load(Ordering::Acquire).is_null());
         ended.unwrap_or_else(|panic| resume_unwind(panic));
         let has_panicked = self.job.has_panicked.load(Ordering::Relaxed);
         assert!(!has_panicked, "the thread of lane B has panicked");
@@ -165,6 +185,7 @@ fn wait_until(spin: Duration, is_done: impl Fn() -> bool) {
 mod system {
     use nix::sched::{CpuSet, sched_getaffinity, sched_getcpu, sched_setaffinity};
     use nix::unistd::Pid;
+    use std::collections::BTreeSet;
     use std::sync::OnceLock;
 
     const THIS_THREAD: Pid = Pid::from_raw(0);
@@ -175,21 +196,25 @@ mod system {
         sched_getcpu().ok()
     }
 
-    /// Begins at the current processor, so that several nodes on one machine spread out.
-    pub(super) fn choose() -> Result<[usize; 2], String> {
+    /// Up to `most` processors for each lane, all on different physical cores. It begins at the current processor, so that several nodes on
+    /// one machine spread out.
+    pub(super) fn choose(most: usize) -> Result<[Vec<usize>; 2], String> {
         let allowed = sched_getaffinity(THIS_THREAD).map_err(|error| error.to_string())?;
         let allowed = ALLOWED.get_or_init(|| allowed);
         let (start, count) = (current().unwrap_or(0), CpuSet::count());
         let all = (start..start + count).map(|processor| processor % count);
-        let mut processors = all.filter(|processor| allowed.is_set(*processor) == Ok(true));
-        let first = processors.next().unwrap_or(start);
-        let core = siblings(first)?;
-        for second in processors {
-            if siblings(second)? != core {
-                return Ok([first, second]);
+        let mut chosen = [Vec::new(), Vec::new()];
+        let mut cores = BTreeSet::new();
+        for processor in all.filter(|processor| allowed.is_set(*processor) == Ok(true)) {
+            let lane = cores.len() % 2;
+            if cores.len() < 2 * most && cores.insert(siblings(processor)?) {
+                chosen[lane].push(processor);
             }
         }
-        Err("this process may use only one physical core".to_owned())
+        if cores.len() < 2 {
+            return Err("this process may use only one physical core".to_owned());
+        }
+        Ok(chosen)
     }
 
     /// The processors that share a physical core with this one.
@@ -198,11 +223,14 @@ mod system {
         std::fs::read_to_string(&file).map_err(|error| format!("cannot read {file}: {error}"))
     }
 
-    pub(super) fn pin(processor: usize) -> Result<(), String> {
+    pub(super) fn pin(processors: &[usize]) -> Result<(), String> {
         let mut only = CpuSet::new();
-        only.set(processor)
+        let listed = processors
+            .iter()
+            .try_for_each(|processor| only.set(*processor));
+        listed
             .and_then(|()| sched_setaffinity(THIS_THREAD, &only))
-            .map_err(|error| format!("cannot run on processor {processor}: {error}"))
+            .map_err(|error| format!("cannot run on processor {}: {error}", processors[0]))
     }
 
     pub(super) fn unpin() {
@@ -219,12 +247,12 @@ mod system {
         None
     }
 
-    pub(super) fn choose() -> Result<[usize; 2], String> {
+    pub(super) fn choose(_: usize) -> Result<[Vec<usize>; 2], String> {
         Err("only Linux can keep a thread on one core".to_owned())
     }
 
-    pub(super) fn pin(_: usize) -> Result<(), String> {
-        choose().map(drop)
+    pub(super) fn pin(_: &[usize]) -> Result<(), String> {
+        choose(1).map(drop)
     }
 
     pub(super) fn unpin() {}

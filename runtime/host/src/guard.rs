@@ -92,7 +92,7 @@ pub fn twice<T: PartialEq, E: From<Damaged>>(
 
 /// The second half of [`twice`].
 #[inline]
-pub(crate) fn agree<T: PartialEq, E: From<Damaged>>(
+pub fn agree<T: PartialEq, E: From<Damaged>>(
     name: &'static str,
     results: [Result<T, E>; 2],
 ) -> Result<[T; 2], E> {

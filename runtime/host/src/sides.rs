@@ -1,8 +1,8 @@
-//! The two sides of a run. With `--two-cores`, the second side computes on the core of lane B.
+//! The two sides of a run. On two cores, the second side computes on the core of lane B.
 //!
-//! The sides take turns on either core, so a lock that they share is never contended.
+//! The sides take turns, except in [`at_once`].
 
-use crate::cores::{NoSecondCore, use_two_cores};
+use crate::cores::{NoSecondCore, share_out_cores};
 use crate::guard::{Damaged, agree};
 use pasc_vm::cores::on_each;
 use std::hint::black_box;
@@ -11,9 +11,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// Whether the second side shares the core of lane B. In a node, only the lane runs there.
 static ARE_APART: AtomicBool = AtomicBool::new(false);
 
-/// Like [`use_two_cores`], and from now on [`on_second_core`] uses the core of lane B too.
+/// Whether both sides are inside [`at_once`].
+static ARE_AT_WORK: AtomicBool = AtomicBool::new(false);
+
+/// Gives each lane its own cores. From now on, [`on_second_core`] uses those of lane B too.
 pub fn use_two_cores_for_sides() -> Result<(), NoSecondCore> {
-    use_two_cores()?;
+    share_out_cores()?;
     ARE_APART.store(true, Ordering::Relaxed);
     Ok(())
 }
@@ -31,6 +34,22 @@ pub fn on_second_core<T: Send>(work: impl FnOnce() -> T + Send) -> T {
 #[inline(never)]
 fn hand_over<T: Send>(work: impl FnOnce() -> T + Send) -> T {
     on_each(|| (), work).1
+}
+
+/// Lets both sides work at the same time. The thread must have a second core.
+pub fn at_once<A, B: Send>(first: impl FnOnce() -> A, second: impl FnOnce() -> B + Send) -> (A, B) {
+    fn then_leave<T>(work: impl FnOnce() -> T) -> T {
+        let result = work();
+        ARE_AT_WORK.store(false, Ordering::SeqCst);
+        result
+    }
+    ARE_AT_WORK.store(true, Ordering::SeqCst);
+    on_each(|| then_leave(first), || then_leave(second))
+}
+
+/// Whether one side can wait for the other.
+pub fn are_at_work() -> bool {
+    ARE_AT_WORK.load(Ordering::SeqCst)
 }
 
 /// [`guard::both`](crate::guard::both), with each side on its own core.

@@ -304,6 +304,7 @@ fn record(layout: Layout, ordinal: u64, bytes: &[u8]) -> Record {
     }
     let crc_at = bytes.len() - 4;
     Record {
+        is_unsealed: false,
         ordinal: u64_at(bytes, 4, 8),
         time: u64_at(bytes, 12, 8),
         frame: bytes[INPUT_AT..crc_at].to_vec(),

@@ -19,6 +19,8 @@ pub struct Record {
     pub frame: Vec<u8>,
     /// The CRC of the record, which may not match.
     pub crc: u32,
+    /// Whether both CRCs are still to be computed. A batch needs neither.
+    pub is_unsealed: bool,
 }
 
 impl Record {
@@ -29,6 +31,7 @@ impl Record {
             time,
             frame,
             crc: 0,
+            is_unsealed: false,
         };
         record.crc = record.matching_crc();
         record
@@ -43,11 +46,28 @@ impl Record {
         header: &Header,
         body: &[u8],
     ) -> Result<(), String> {
-        frame::build_in(header, body, &mut self.frame)?;
+        frame::build_unsealed(header, body, &mut self.frame)?;
         self.ordinal = ordinal;
         self.time = time;
-        self.crc = self.matching_crc();
+        self.is_unsealed = true;
         Ok(())
+    }
+
+    /// Computes the CRCs that [`Record::fill`] has left out.
+    #[inline]
+    pub fn seal(&mut self) {
+        if std::mem::take(&mut self.is_unsealed) {
+            frame::seal(&mut self.frame);
+            self.crc = self.matching_crc();
+        }
+    }
+
+    /// The record must be intact.
+    #[inline]
+    pub fn set_time(&mut self, time: u64) {
+        if std::mem::replace(&mut self.time, time) != time && !self.is_unsealed {
+            self.crc = self.matching_crc();
+        }
     }
 
     /// The CRC that an intact record carries.
@@ -59,7 +79,7 @@ impl Record {
     /// Whether the record is as it was made. What a damaged one says of the time, and of which input it is,
     /// may be anything: it is for the machine to refuse and for nothing else.
     pub fn is_intact(&self) -> bool {
-        self.crc == self.matching_crc()
+        self.is_unsealed || self.crc == self.matching_crc()
     }
 
     /// The record, unless it is intact and its time is none; the error is a sentence.
@@ -81,7 +101,9 @@ impl Record {
 
     #[inline]
     pub fn renumber(&mut self, ordinal: u64) {
-        if self.ordinal != ordinal {
+        if self.is_unsealed {
+            self.ordinal = ordinal;
+        } else if self.ordinal != ordinal {
             self.crc ^= self.matching_crc();
             self.ordinal = ordinal;
             self.crc ^= self.matching_crc();

@@ -62,9 +62,13 @@ impl Unusable {
     }
 }
 
-/// Whether the system has refused a call or memory. That can happen to only one of two sides, so it is no sign of corruption.
+/// Whether the system has refused a call or memory, or somebody has changed a file. That can happen to only one of two sides, so it is no sign of corruption.
 pub fn is_from_system(error: &io::Error) -> bool {
-    error.raw_os_error().is_some() || error.kind() == io::ErrorKind::OutOfMemory
+    error.raw_os_error().is_some()
+        || matches!(
+            error.kind(),
+            io::ErrorKind::OutOfMemory | io::ErrorKind::ResourceBusy
+        )
 }
 
 /// The last line on the stdout of a run that has failed. Every reader of pasc refuses it.
@@ -118,4 +122,11 @@ pub enum Problem {
     /// A bit flipped while the trace was read.
     #[error("{0}")]
     Corrupted(String),
+}
+
+impl Problem {
+    /// See [`is_from_system`].
+    pub fn is_from_system(&self) -> bool {
+        matches!(self, Problem::Broken(why) if why.is_from_system)
+    }
 }

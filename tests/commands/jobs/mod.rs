@@ -1,5 +1,6 @@
 //! Jobs: their files, their doubts and their results.
 
+mod batches;
 mod commit;
 mod doubts;
 mod driver;

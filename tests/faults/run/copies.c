@@ -16,11 +16,12 @@
 
 static const char *text, *core;
 static size_t text_length;
-static int first_copy, copies, first_processor;
+static int first_copy, copies, first_processor, processors;
 
 __attribute__((constructor)) static void start(void) {
     cpu_set_t allowed;
     sched_getaffinity(0, sizeof allowed, &allowed);
+    processors = CPU_COUNT(&allowed);
     while (!CPU_ISSET(first_processor, &allowed)) first_processor++;
     core = getenv("FLIP_CORE");
     first_copy = atoi(getenv("FLIP_FIRST"));
@@ -35,7 +36,7 @@ static int is_on_defective_core(void) {
     cpu_set_t allowed;
     sched_getaffinity(0, sizeof allowed, &allowed);
     int lane = CPU_ISSET(first_processor, &allowed) ? 0 : 1;
-    return CPU_COUNT(&allowed) > 1 || lane == atoi(core);
+    return CPU_COUNT(&allowed) == processors || lane == atoi(core);
 }
 
 static void damage(char *bytes, ssize_t count) {

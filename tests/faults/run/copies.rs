@@ -4,7 +4,7 @@
 
 use crate::common::{Ran, command, copy_folder, file, folder, root, skip};
 use flate2::write::GzEncoder;
-use std::fs::{self, File};
+use std::fs;
 use std::io::Write;
 use std::path::PathBuf;
 use std::process::Command;
@@ -114,7 +114,10 @@ impl Project {
         let _ = fs::remove_dir_all(&work);
         copy_folder(&self.0.join("start"), &work);
         let mut command = self.command("work", line);
-        command.stdin(File::open(work.join("2.in.csv")).unwrap());
+        let (pipe, mut writer) = std::io::pipe().unwrap();
+        writer.write_all(ROWS.as_bytes()).unwrap();
+        drop(writer);
+        command.stdin(pipe);
         let ran = Ran::of(command.envs(environment.to_vec()).output().unwrap());
         let outcome = Outcome {
             stdout: ran.out.clone(),
@@ -177,7 +180,7 @@ impl Project {
     }
 
     fn assert_either_core_is_caught(&self, line: &str, texts: &[&str]) {
-        let (ran, _) = self.run(line, &[]);
+        let (ran, _) = self.run("run --two-cores", &[]);
         if ran.err.contains("`--two-cores` is not possible here") {
             return skip("this test needs two cores");
         }
@@ -191,7 +194,8 @@ impl Project {
 #[test]
 #[ignore = "second tier: slow"]
 fn a_defective_core_fools_a_job_on_one_core() {
-    let sweep = Project::new("control").sweep("run", "IN-JOB-FILE", Fault::Core(0));
+    let sweep =
+        Project::new("control").sweep("run --two-cores=false", "IN-JOB-FILE", Fault::Core(0));
     assert!(!sweep.wrong.is_empty(), "{sweep:?}");
 }
 
@@ -206,13 +210,12 @@ fn a_defective_core_changes_no_setting_of_a_job_on_two_cores() {
 
 #[test]
 #[ignore = "second tier: slow"]
-fn a_defective_core_changes_no_result_or_state_of_a_job_that_asks_for_two_cores() {
+fn a_defective_core_changes_no_result_or_state_of_a_job() {
     let project = Project::new("job");
-    let job = format!("two-cores = true\n{JOB}");
-    file(&project.0.join("start"), "pasc.toml", job);
     project
         .assert_either_core_is_caught("run", &["IN-TABLE", "IN-ARCHIVE", "IN-STATE", "IN-HANDLER"]);
     project.assert_either_core_is_caught("run --input rows=-", &["IN-TABLE"]);
+    project.assert_either_core_is_caught(&RUN.replace("2.in.csv", "-"), &["IN-TABLE"]);
     project.assert_either_core_is_caught("run --dry-run", &["IN-HANDLER"]);
 }
 

@@ -7,9 +7,9 @@ use pasc_console::output::Standard;
 use pasc_console::report::{count_grouped, say};
 use pasc_host::sides::twice;
 use pasc_job::code_check;
-use pasc_job::feed::way_in;
 use pasc_job::read::Stream;
 use pasc_job::read::intake::Opener;
+use pasc_job::read::intake::way_in;
 use pasc_traces::checksums::Verifier;
 use pasc_traces::shown;
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
@@ -23,8 +23,8 @@ const PIECE_BYTES: usize = 1 << 16;
 pub fn verify(path: &Path, prints: bool) -> Result<Code, Failed> {
     let open = way_in();
     let mut sides = Vec::new();
-    twice("an input", |_| {
-        Side::open(path, prints, &open).map(|side| sides.push(side))
+    twice("an input", |side| {
+        Side::open(path, prints, &open[side]).map(|side| sides.push(side))
     })?;
     let mut out = Standard::unlocked();
     while let [Some(first), Some(second)] = twice("a line", |side| sides[side].next_line())? {

@@ -157,9 +157,7 @@ pub(crate) fn make_room(bytes: &mut Vec<u8>, more: usize, poison: u8) {
 fn move_bytes(bytes: &mut Vec<u8>, more: usize, poison: u8) {
     let length = bytes.len();
     let mut room = vec![poison; (length + more).next_power_of_two()];
-    for (to, from) in room.iter_mut().zip(bytes.iter()) {
-        *to = opaque(u64::from(*from)) as u8;
-    }
+    copy_bytes(&mut room, bytes);
     room.truncate(length);
     *bytes = room;
 }

@@ -30,6 +30,7 @@ pub const MAGIC: [u8; 4] = *b"PSC1";
 pub const HEADER_BYTES: usize = 36;
 /// The size in bytes of the CRC.
 pub const CRC_BYTES: usize = 4;
+const MAX_BODY_BYTES: usize = 1 << 30;
 /// The parts of a frame, borrowed from its bytes.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub struct Frame<'b> {
@@ -68,6 +69,12 @@ impl<'b> Frame<'b> {
     /// Takes a frame apart. Every byte is checked; the CRC first.
     pub fn parse(bytes: &'b [u8]) -> Result<Frame<'b>, Refusal> {
         Frame::check(bytes)?;
+        Frame::parse_trusted(bytes)
+    }
+
+    /// Like [`Frame::parse`], for bytes that something other than their CRC protects.
+    #[inline]
+    pub fn parse_trusted(bytes: &'b [u8]) -> Result<Frame<'b>, Refusal> {
         let parts = Parts::take_apart(bytes)?;
         // The addresses stand side by side, so one call checks both.
         let addresses = &bytes[HEADER_BYTES..][..parts.sender.len() + parts.destination.len()];
@@ -197,38 +204,51 @@ pub(crate) fn write_length(out: &mut [u8], start: usize) {
 /// A whole frame with these parts. The error is a phrase for people.
 pub fn build(header: &Header, body: &[u8]) -> Result<Vec<u8>, String> {
     let mut frame = Vec::new();
-    build_in(header, body, &mut frame).map(|()| frame)
+    build_unsealed(header, body, &mut frame)?;
+    seal(&mut frame);
+    Ok(frame)
 }
 
-/// Like [`build`], but it replaces the content of a buffer.
-pub fn build_in(header: &Header, body: &[u8], out: &mut Vec<u8>) -> Result<(), String> {
-    for (name, address) in [
-        ("sender", header.sender),
-        ("destination", header.destination),
-    ] {
-        if address.is_empty() || address.len() > MAX_ADDRESS_BYTES {
-            return Err(format!(
-                "the {name}'s address must have 1 to {MAX_ADDRESS_BYTES} bytes"
-            ));
-        }
-    }
-    if body.len() > (1 << 30) {
-        return Err("a body has at most 2^30 bytes".to_owned());
+/// Like [`build`], but it replaces the content of a buffer, and leaves the CRC to [`seal`].
+#[inline]
+pub fn build_unsealed(header: &Header, body: &[u8], out: &mut Vec<u8>) -> Result<(), String> {
+    let lengths = [header.sender.len(), header.destination.len()];
+    if lengths
+        .iter()
+        .any(|length| !(1..=MAX_ADDRESS_BYTES).contains(length))
+        || body.len() > MAX_BODY_BYTES
+    {
+        return Err(flaw(lengths));
     }
     out.clear();
-    out.reserve(HEADER_BYTES + 2 * MAX_ADDRESS_BYTES + body.len());
-    let numbers = [header.fingerprint, header.incarnation, header.number];
+    out.reserve(HEADER_BYTES + 2 * MAX_ADDRESS_BYTES + body.len() + CRC_BYTES);
     write_header(
-        numbers,
-        [header.sender.len(), header.destination.len()],
+        [header.fingerprint, header.incarnation, header.number],
+        lengths,
         out,
     );
     out.extend_from_slice(header.sender);
     out.extend_from_slice(header.destination);
     out.extend_from_slice(body);
     write_length(out, 0);
-    out.extend_from_slice(&crate::base::crc::crc32(out).to_le_bytes());
+    out.extend_from_slice(&[0; CRC_BYTES]);
     Ok(())
+}
+
+#[cold]
+fn flaw(address_lengths: [usize; 2]) -> String {
+    let mut addresses = ["sender", "destination"].into_iter().zip(address_lengths);
+    match addresses.find(|(_, length)| !(1..=MAX_ADDRESS_BYTES).contains(length)) {
+        Some((name, _)) => format!("the {name}'s address must have 1 to {MAX_ADDRESS_BYTES} bytes"),
+        None => "a body has at most 2^30 bytes".to_owned(),
+    }
+}
+
+/// Gives a frame the CRC of its other bytes.
+pub fn seal(frame: &mut [u8]) {
+    if let Some((content, crc)) = frame.split_last_chunk_mut::<CRC_BYTES>() {
+        *crc = crate::base::crc::crc32(content).to_le_bytes();
+    }
 }
 
 /// The length of the frame, or timer order, that starts with these bytes, as its header says; `None` if there are too

@@ -23,6 +23,8 @@ pub(crate) mod stepped;
 #[cfg(pasc_threaded)]
 mod threaded;
 
+pub(crate) use hardened::Solo;
+
 use crate::base::cores::on_each;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::fill::drop_bytes;
@@ -73,11 +75,11 @@ impl Emission {
 /// The phases of a message, in order, and how a message goes through them: each is given the input and
 /// where outputs go, and ends the message with an outcome or goes on.
 macro_rules! phases {
-    ($($phase:ident)+) => {
+    ($run:ident, $names:ident: $($phase:ident)+) => {
         /// Takes a message through all phases.
         #[cfg(not(pasc_probe))]
         #[inline]
-        pub(super) fn run_phases(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
+        pub(super) fn $run(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
             $(
                 crate::base::barrier::clear_direction();
                 if let Some(outcome) = self.$phase(input, out)? {
@@ -89,19 +91,22 @@ macro_rules! phases {
 
         /// Takes a message through the phases, as far as faults let it.
         #[cfg(pasc_probe)]
-        pub(super) fn run_phases(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
+        pub(super) fn $run(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
             $crate::gate::drive::drive(self, &[$((stringify!($phase), Self::$phase)),+], input, out)
         }
 
         /// The names of the phases.
         #[cfg(pasc_probe)]
-        pub(super) const PHASE_NAMES: &[&str] = &[$(stringify!($phase)),+];
+        pub(super) const $names: &[&str] = &[$(stringify!($phase)),+];
     };
 }
 use phases;
 
+/// How a phase ends.
+type Phase = Result<Option<Outcome>, Stop>;
+
 /// A phase goes on.
-const ON: Result<Option<Outcome>, Stop> = Ok(None);
+const ON: Phase = Ok(None);
 
 /// Makes a lane ready for a handler that no message belongs to.
 pub(crate) type Prepare<'p> = &'p dyn Fn(&mut Lane, &StateCopy, usize) -> Result<(), Stop>;
@@ -111,6 +116,9 @@ pub(crate) trait Gate: Sized + Send + Sync {
     /// The names of the phases of a message.
     #[cfg(pasc_probe)]
     const PHASES: &[&str];
+    /// The same for an input of a batch, and for its commit.
+    #[cfg(pasc_probe)]
+    const BATCH_PHASES: [&[&str]; 2] = [&[]; 2];
 
     /// Lanes and copies of a new process. The initial values are not there yet.
     fn new(parts: &LaneParts) -> Result<Self, Stop>;
@@ -124,6 +132,19 @@ pub(crate) trait Gate: Sized + Send + Sync {
 
     /// Handles a message; what it gives is appended to `out`.
     fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop>;
+
+    /// Runs each lane's copy of an input as part of a batch. With one lane, there are no batches.
+    fn stage(&mut self, _inputs: [&Input; 2], _unused: &mut Emission) {}
+
+    /// The lanes, to run a batch on two cores.
+    fn halves(&mut self) -> Option<[Solo<'_>; 2]> {
+        None
+    }
+
+    /// Commits a batch that has this many inputs, by the count of each lane's source.
+    fn commit_staged(&mut self, _counts: [u64; 2]) -> Result<(), Stop> {
+        Ok(())
+    }
 
     /// Handles a message without committing anything, and appends its frames to `out`. Returns `None` instead if the handler
     /// would change the state.

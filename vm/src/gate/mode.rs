@@ -71,7 +71,7 @@ mod machines {
     use crate::gate::dispatch::Fastest;
     use crate::gate::hardened::HardenedGate;
     use crate::gate::plain::PlainGate;
-    use crate::gate::{Emission, Gate, Outcome, Prepare};
+    use crate::gate::{Emission, Gate, Outcome, Prepare, Solo};
     use crate::lane::{Lane, LaneParts};
     use crate::memory::state::StateCopy;
     use crate::program::host_value::Value;
@@ -87,6 +87,8 @@ mod machines {
             impl Gate for $name {
                 #[cfg(pasc_probe)]
                 const PHASES: &[&str] = <$gate>::PHASES;
+                #[cfg(pasc_probe)]
+                const BATCH_PHASES: [&[&str]; 2] = <$gate>::BATCH_PHASES;
 
                 fn new(parts: &LaneParts) -> Result<Self, Stop> {
                     <$gate>::new(parts).map($name)
@@ -106,6 +108,18 @@ mod machines {
 
                 fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
                     self.0.handle(input, out)
+                }
+
+                fn stage(&mut self, inputs: [&Input; 2], unused: &mut Emission) {
+                    self.0.stage(inputs, unused);
+                }
+
+                fn halves(&mut self) -> Option<[Solo<'_>; 2]> {
+                    self.0.halves()
+                }
+
+                fn commit_staged(&mut self, counts: [u64; 2]) -> Result<(), Stop> {
+                    self.0.commit_staged(counts)
                 }
 
                 fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {

@@ -1,7 +1,9 @@
 //! `plain`: one lane, one state copy, no checks. What every cost is measured against.
 
 use super::dispatch::Dispatcher;
-use super::{Emission, Gate, ON, Outcome, Prepare, append_with_crc, phases, record, words_needed};
+use super::{
+    Emission, Gate, ON, Outcome, Phase, Prepare, append_with_crc, phases, record, words_needed,
+};
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
@@ -17,9 +19,6 @@ use crate::program::types::TypeId;
 use crate::program::{HandlerId, HandlerKind, Region};
 use crate::seam::touch;
 use std::marker::PhantomData;
-
-/// How a phase ends.
-type Phase = Result<Option<Outcome>, Stop>;
 
 /// The lane and its state.
 #[derive(Debug)]
@@ -82,6 +81,7 @@ impl<D: Dispatcher> PlainGate<D> {
     }
 
     phases! {
+        run_phases, PHASE_NAMES:
         enter receive choose_handler run_handler note write_record apply hand_out
     }
 

@@ -2,10 +2,13 @@
 
 use super::Lane;
 use super::progress::{Reached, UNGUARDED, guard_step};
+use crate::base::barrier::black_box;
+use crate::base::check::Check;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
+use crate::program::instructions::{Opcode, Word};
 use crate::program::{Handler, HandlerId, Program};
-use crate::seam::touch;
+use crate::seam::{keeps, touch};
 
 /// The handler with this id.
 pub(crate) fn handler(program: &Program, id: HandlerId) -> Result<&Handler, Stop> {
@@ -35,16 +38,16 @@ pub(crate) fn next_handler(lane: &Lane, tried: Option<HandlerId>) -> Option<Hand
 
 /// What a lane's choice says of its way there.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Way {
+struct Way {
     /// What its guards must have given: 0 for each handler before it, then 1, or [`UNGUARDED`] without one.
-    pub(crate) trail: u64,
+    trail: u64,
     /// How often a region must have begun or ended: the guards, and the body.
-    pub(crate) borders: u64,
+    borders: u64,
 }
 
 /// The way to the handler that the lane chose, if it is one for what the lane received.
 #[inline(always)]
-pub(crate) fn way_to_choice(lane: &Lane) -> Option<Way> {
+fn way_to_choice(lane: &Lane) -> Option<Way> {
     touch(&lane.start);
     let mut way = Way {
         trail: lane.start,
@@ -65,6 +68,44 @@ pub(crate) fn way_to_choice(lane: &Lane) -> Option<Way> {
             return Some(way);
         }
     }
+}
+
+/// What the lane has noted of its guards and regions is what its choice says.
+#[inline(always)]
+pub(crate) fn check_way(lane: &Lane) -> Result<(), Stop> {
+    let way = way_to_choice(black_box(lane));
+    touch(&lane.trail);
+    touch(&lane.work.borders);
+    let is_other = |way: &Way| way.trail != lane.trail;
+    if way.as_ref().is_none_or(is_other) && keeps(Check::Trail) {
+        return Err(Trap::Guard.into());
+    }
+    let is_other = |way: &Way| way.borders != lane.work.borders;
+    if way.as_ref().is_none_or(is_other) && keeps(Check::Borders) {
+        return Err(Trap::Stage.into());
+    }
+    Ok(())
+}
+
+/// The lane has halted at an end of its handler's body, with the signature that stands there in the code of `witness`.
+#[inline(always)]
+pub(crate) fn check_token(lane: &Lane, witness: &Lane) -> Result<(), Stop> {
+    touch(&lane.token);
+    let (position, signature) = lane.token;
+    let chosen = lane.choice().ok_or(Trap::Handler)?;
+    let body = handler(&witness.constants.program, chosen)?.body;
+    let inside = (body.start.0..body.end.0).contains(&position);
+    let code = &witness.constants.code;
+    let words = (code.word(position), code.word(position.wrapping_add(1)));
+    let (Some(end), Some(expected)) = words else {
+        return Err(Trap::Token.into());
+    };
+    let opcode = Word(end).opcode();
+    let halts = opcode == Opcode::Halt as u8 || opcode == Opcode::Result as u8;
+    if !inside || !halts || expected != signature {
+        return Err(Trap::Token.into());
+    }
+    Ok(())
 }
 
 /// The lane's way before each handler that it could try, and after the last, as long as no guard holds.

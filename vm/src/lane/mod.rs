@@ -11,6 +11,7 @@ pub(crate) mod options;
 pub(crate) mod outbox;
 pub(crate) mod progress;
 mod receive;
+pub(crate) mod staged;
 
 use crate::base::barrier::black_box;
 use crate::base::error::{Cause, ErrorPlace, Stop};
@@ -34,6 +35,7 @@ use exec::{Bases, Context, Cpu};
 use options::Options;
 use outbox::Outbox;
 use progress::mark;
+use staged::Staged;
 
 /// What stands in for the end of a stage that the lane has not come to.
 pub(crate) const NOTHING: Result<(), Stop> = Err(Stop::trap(Trap::ControlFlow));
@@ -101,10 +103,10 @@ pub(crate) struct Run {
     pub(crate) end: Result<exec::Next, Stop>,
 }
 
-/// One lane.
+/// One lane. It shares no cache line with the other, which may run on another core.
 #[cfg_attr(pasc_probe, derive(Clone))]
 #[derive(Debug)]
-#[repr(C)]
+#[repr(C, align(128))]
 pub(crate) struct Lane {
     /// They come first, so that the dispatcher reaches them through the lane's own pointer, which it verifies.
     pub(crate) registers: [u64; REGISTERS],
@@ -146,6 +148,7 @@ pub(crate) struct Lane {
     pub(crate) poison: u64,
     /// What the lane knows of other versions of the program.
     pub(crate) versions: OtherVersions,
+    pub(crate) staged: Staged,
 }
 
 /// What a lane is made of.
@@ -218,6 +221,7 @@ impl Lane {
             noted: NOTHING,
             poison,
             versions: OtherVersions::default(),
+            staged: Staged::default(),
         };
         Ok((lane, state))
     }
@@ -277,6 +281,7 @@ impl Lane {
                 lane.outbox.bytes.as_ptr().addr(),
                 lane.frame.as_ptr().addr(),
                 lane.record.as_ptr().addr(),
+                lane.staged.sent.as_ptr().addr(),
             ]
         };
         let mut pairs = places(self).into_iter().zip(places(other));
@@ -287,36 +292,47 @@ impl Lane {
     #[inline(never)]
     pub(crate) fn enter(&mut self, input: &Input, own: &StateCopy) {
         self.clear();
-        for word in [
-            &self.ordinal,
-            &self.work.time,
-            &self.work.tally,
-            &self.epoch,
-        ] {
+        self.start_input(input);
+        touch(&self.frame);
+        self.frame.extend_from_slice(input.frame);
+        touch(self.frame.as_slice());
+        touch(&self.epoch);
+        self.epoch = own.epoch();
+        self.work.delta.open(self.stamp(), self.epoch);
+        self.work.delta.end_notes(self.constants.limits.state_words);
+    }
+
+    /// Takes over all of an input but its frame.
+    #[inline(always)]
+    fn start_input(&mut self, input: &Input) {
+        for word in [&self.ordinal, &self.work.time, &self.work.tally] {
             touch(word);
         }
         touch(&self.crc);
-        touch(&self.frame);
         touch(&self.constants.limits.instructions);
         self.ordinal = input.ordinal;
         self.work.time = input.time;
         self.crc = input.crc;
-        self.frame.extend_from_slice(input.frame);
-        touch(self.frame.as_slice());
         self.work.refuel(self.constants.limits.instructions);
         self.work.tally = 0;
         self.caught_limit = 0;
-        self.epoch = own.epoch();
         self.start = mark(0, self.stamp());
         self.progress = self.start;
         self.trail = self.start;
-        self.work.delta.open(self.stamp(), self.epoch);
-        self.work.delta.end_notes(self.constants.limits.state_words);
     }
 
     /// Poisons everything that belongs to one message.
     #[inline(always)]
     pub(crate) fn clear(&mut self) {
+        self.clear_memory();
+        drop_bytes(&mut self.record, self.poison as u8);
+        self.work.delta.clear();
+        drop_bytes(&mut self.frame, self.poison as u8);
+    }
+
+    /// Poisons what a handler can see, except for the log.
+    #[inline(always)]
+    fn clear_memory(&mut self) {
         self.touch_passing();
         // The registers behind are poison already; whole groups are faster to fill.
         let used = usize::from(self.registers_used).next_multiple_of(GROUP);
@@ -326,10 +342,7 @@ impl Lane {
         self.registers_used = 0;
         self.work.local.reset();
         self.outbox.spoil(self.poison);
-        drop_bytes(&mut self.record, self.poison as u8);
-        self.work.delta.clear();
         self.work.attempts.clear();
-        drop_bytes(&mut self.frame, self.poison as u8);
         self.kind = None;
         self.chosen = None;
         self.work.sender = 0;

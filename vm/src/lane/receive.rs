@@ -35,7 +35,7 @@ impl Lane {
         touch(&self.kind);
         touch(&self.decoded_words);
         let mut bytes = std::mem::take(&mut self.frame);
-        let received = self.receive_bytes::<R>(&mut bytes, own, other);
+        let received = self.receive_bytes::<R, true>(&mut bytes, own, other);
         self.frame = bytes;
         match received {
             // What would be an error of a handler is here the fault of the sender.
@@ -49,8 +49,9 @@ impl Lane {
         Ok(())
     }
 
+    /// Without `VERIFIES`, it trusts the CRCs of the input and of a message.
     #[inline(always)]
-    fn receive_bytes<R: Role>(
+    pub(super) fn receive_bytes<R: Role, const VERIFIES: bool>(
         &mut self,
         bytes: &mut [u8],
         own: &StateCopy,
@@ -61,7 +62,7 @@ impl Lane {
         touch(&self.work.time);
         touch(&self.constants.limits.message_bytes);
         touch(&bytes[bytes.len().saturating_sub(4)..]);
-        let right = record_crc(self.ordinal, self.work.time, bytes) == self.crc;
+        let right = !VERIFIES || record_crc(self.ordinal, self.work.time, bytes) == self.crc;
         if !right && keeps(Check::RecordCrc) {
             return Err(Refusal::Record.into());
         }
@@ -76,7 +77,12 @@ impl Lane {
         match bytes.first_chunk::<4>() {
             Some(&timer::MAGIC) => self.receive_firing::<R>(bytes, own, other),
             Some(&timer::START_MAGIC) => self.receive_start::<R>(bytes, own, other),
-            _ => self.receive_frame::<R>(bytes, own, other),
+            _ => {
+                if VERIFIES {
+                    Frame::check(bytes)?;
+                }
+                self.receive_frame::<R>(bytes, own, other)
+            }
         }
     }
 
@@ -87,7 +93,6 @@ impl Lane {
         own: &StateCopy,
         other: &StateCopy,
     ) -> Result<(), Stop> {
-        Frame::check(bytes)?;
         point!("frame checked", |v: &mut crate::seam::Visitor| {
             v.side = R::SIDE;
             self.constants.visit(v);

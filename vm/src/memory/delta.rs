@@ -82,16 +82,25 @@ impl Delta {
 
     /// Starts the log of a message on a state of this epoch.
     pub(crate) fn open(&mut self, stamp: Stamp, epoch: u64) {
-        self.clear();
+        self.forget();
         touch(&self.stamp);
         touch(&self.epoch);
         self.stamp = stamp;
         self.epoch = epoch;
     }
 
-    /// Drops what was written. What was written becomes poison again.
+    /// Drops what was written, and gives back unusually many pages.
     #[inline]
     pub(crate) fn clear(&mut self) {
+        self.forget();
+        if self.pages.len() > SPARE {
+            self.give_back();
+        }
+    }
+
+    /// What was written becomes poison again.
+    #[inline]
+    fn forget(&mut self) {
         touch(&self.used);
         touch(&self.filter);
         touch(&self.pages_end);
@@ -101,9 +110,6 @@ impl Delta {
         touch(&self.pages);
         if self.used != 0 {
             self.clear_pages();
-        }
-        if self.pages.len() > SPARE {
-            self.give_back();
         }
         self.used = 0;
         self.pages_end = 0;
@@ -366,6 +372,19 @@ impl Delta {
     /// Refuses, before it writes anything, a log of another message or epoch, and one that reaches
     /// beyond the copy.
     pub(crate) fn apply(&mut self, stamp: Stamp, copy: &mut StateCopy) -> Result<(), Stop> {
+        self.apply_many(stamp, copy, 1)?;
+        self.clear();
+        Ok(())
+    }
+
+    /// The same for a log that has the writes of this many messages. It keeps its pages for the next batch.
+    #[inline(always)]
+    pub(crate) fn apply_many(
+        &mut self,
+        stamp: Stamp,
+        copy: &mut StateCopy,
+        messages: u64,
+    ) -> Result<(), Stop> {
         touch(&self.stamp);
         if self.stamp != stamp && keeps(Check::Stamp) {
             return Err(Trap::Stamp.into());
@@ -382,9 +401,9 @@ impl Delta {
             true => self.write_to::<true>(copy)?,
             false => self.write_to::<false>(copy)?,
         }
-        copy.advance_epoch();
+        copy.advance_epoch(messages);
         self.used = 0;
-        self.clear();
+        self.forget();
         Ok(())
     }
 

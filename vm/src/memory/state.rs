@@ -178,13 +178,12 @@ impl StateCopy {
         })
     }
 
-    /// Advances the epoch by one.
-    pub(crate) fn advance_epoch(&mut self) {
+    pub(crate) fn advance_epoch(&mut self, commits: u64) {
         let Some(epoch) = self.words.get_mut(EPOCH as usize) else {
             return;
         };
         touch(epoch);
-        let old = std::mem::replace(epoch, epoch.wrapping_add(1));
+        let old = std::mem::replace(epoch, epoch.wrapping_add(commits));
         if let Some(sum) = self.sums.first_mut() {
             touch(sum);
             *sum = sum.wrapping_add(checksum::change(EPOCH as usize, old, *epoch));
@@ -250,7 +249,7 @@ mod tests {
             copy.set_epoch(epoch);
             copy.add_checksums();
             for _ in 0..40 {
-                copy.advance_epoch();
+                copy.advance_epoch(1);
                 let is_sound = |(words, sum)| checksum::of(words) == sum;
                 assert!(copy.page(0).is_some_and(is_sound), "{epoch}");
             }

@@ -30,6 +30,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
         noted,
         poison,
         versions,
+        staged,
     } = this;
     if constants {
         *own_constants = that.constants.clone();
@@ -54,6 +55,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
     *noted = that.noted;
     *poison = that.poison;
     versions.clone_from(&that.versions);
+    staged.clone_from(&that.staged);
 }
 
 fn copy_work(this: &mut Work, that: &Work) {
@@ -125,6 +127,7 @@ pub(crate) fn same_lane(a: &Lane, b: &Lane, constants: bool) -> bool {
         && a.frame == b.frame
         && a.poison == b.poison
         && a.versions == b.versions
+        && a.staged == b.staged
         && (!constants || a.constants == b.constants)
 }
 

@@ -17,6 +17,8 @@ pub struct Machine<M: Mode> {
     process: Process<M>,
     /// If the process repairs: the damage that it finds before the inputs with these ordinals.
     old_damage: Option<BTreeMap<u64, OldDamage>>,
+    /// Whether each input runs [as a batch](Process::handle_doubled).
+    pub has_batches: bool,
 }
 
 /// A bit that has flipped between two inputs.
@@ -94,7 +96,12 @@ impl<M: Mode> Machine<M> {
     }
 
     fn judged(&mut self, input: &Input) -> Judged {
-        let end = match self.process.handle(input) {
+        let handled = if self.has_batches {
+            self.process.handle_doubled(input)
+        } else {
+            self.process.handle(input)
+        };
+        let end = match handled {
             Ok(Handled::Done { outputs, .. }) => Ok(outputs.bytes().to_vec()),
             Ok(Handled::Unhandled(_)) => Err(Judged::Unhandled),
             Ok(Handled::Refused(refusal)) => Err(Judged::Refused(refusal)),
@@ -114,6 +121,12 @@ impl<M: Mode> Machine<M> {
     /// The names of the phases, by number.
     pub fn phases() -> &'static [&'static str] {
         M::Gate::PHASES
+    }
+
+    /// Whether a point is the start of a phase, of a message or a batch.
+    pub fn is_phase(site: &str) -> bool {
+        M::Gate::PHASES.contains(&site)
+            || M::Gate::BATCH_PHASES.iter().any(|all| all.contains(&site))
     }
 
     /// Every group that lasts between messages.
@@ -192,6 +205,7 @@ impl<M: Mode> Machine<M> {
         Machine {
             process,
             old_damage: None,
+            has_batches: false,
         }
     }
 

@@ -8,6 +8,7 @@ use crate::codec::input::Input;
 use crate::gate::Emission;
 use crate::lane::code::Code;
 use crate::lane::outbox::Outbox;
+use crate::lane::staged::Staged;
 use crate::lane::{Constants, Lane};
 use crate::memory::delta::{Delta, Page, Stamp};
 use crate::memory::local::LocalMemory;
@@ -55,6 +56,7 @@ impl Visit for Lane {
             noted,
             poison,
             versions: _, // empty unless versions are mixed
+            staged,
         } = self;
         v.kind = Kind::Lasting;
         v.scalar("poison", poison);
@@ -79,10 +81,45 @@ impl Visit for Lane {
         v.scalar("progress.start", start);
         v.scalar("trail", trail);
         v.scalar("noted", noted);
+        staged.visit(v);
         let side = v.side;
         if v.wants(side) {
             constants.visit(v);
         }
+    }
+}
+
+impl Visit for Staged {
+    fn visit(&mut self, v: &mut Visitor) {
+        let Staged {
+            inputs,
+            sent,
+            last_frame,
+            last_sent,
+            entered,
+            ended,
+            handled,
+            fuel_used,
+            sum,
+            stop,
+        } = self;
+        v.kind = Kind::Passing;
+        v.scalar("batch.entered", entered);
+        // A lane that has had only single messages reads nothing else.
+        if *last_frame == 0 {
+            return;
+        }
+        v.slice("batch.inputs", inputs);
+        v.length("batch.inputs.length", inputs, 0);
+        v.slice("batch.sent", sent);
+        v.length("batch.sent.length", sent, 0);
+        v.scalar("batch.last_frame", last_frame);
+        v.scalar("batch.last_sent", last_sent);
+        v.scalar("batch.ended", ended);
+        v.scalar("batch.handled", handled);
+        v.scalar("batch.fuel_used", fuel_used);
+        v.scalar("batch.sum", sum);
+        v.scalar("batch.stop", stop);
     }
 }
 

@@ -8,6 +8,7 @@
 
 mod batch;
 mod describe;
+mod doubled;
 mod extents;
 mod failure;
 mod invariants;
@@ -16,6 +17,7 @@ mod query;
 mod receipt;
 pub mod recovery;
 mod repair;
+mod staged;
 mod switch;
 pub mod trial;
 mod upkeep;
@@ -44,6 +46,7 @@ pub use failure::Described;
 pub use invariants::Finding;
 pub use receipt::{Ending, Receipt};
 pub use repair::Owner;
+pub use staged::{Half, Staged};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -250,7 +250,7 @@ pub(super) fn apply(copies: &mut [StateCopy], record: Vec<u8>) -> Result<Vec<u8>
             copy.overwrite(address as usize, run)
         })
         .map_err(|_| Trap::Delta)?;
-        copy.advance_epoch();
+        copy.advance_epoch(1);
     }
     let has_advanced =
         |copy: &StateCopy| record[8..16] == copy.epoch().wrapping_sub(1).to_le_bytes();

@@ -80,7 +80,7 @@ pub(super) fn replay_copy(
             *place = word;
         }
     })?;
-    copy.advance_epoch();
+    copy.advance_epoch(1);
     Ok(())
 }
 

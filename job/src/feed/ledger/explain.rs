@@ -169,7 +169,7 @@ impl Ledger<'_> {
 
 /// A line that shows the message in a frame.
 pub(crate) fn shown_record(program: &Program, frame: &[u8]) -> Option<String> {
-    let frame = Frame::parse(frame).ok()?;
+    let frame = Frame::parse_trusted(frame).ok()?;
     let record = program.message_record(program.find_fingerprint(frame.fingerprint)?)?;
     let value = decode_value(&program.types, record, frame.body)?;
     Some(format!(

@@ -1,18 +1,16 @@
-//! Peeks into what the system gives: a regular file on Unix, and a pipe or socket on Linux.
+//! What the system gives: a regular file, or a stream. Linux can peek into a pipe or socket.
 
-use super::Source;
+use super::{Source, twins};
 use pasc_console::interrupt;
 use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
-use std::time::SystemTime;
 
 pub struct SystemFile {
     /// Two descriptors, so that a damaged one cannot spoil both the peek and the read.
     files: [File; 2],
     /// The size of a regular file when it was opened, and otherwise 0.
     size: u64,
-    modified: Option<SystemTime>,
     #[cfg(target_os = "linux")]
     stream: Option<streams::Peeker>,
 }
@@ -33,15 +31,14 @@ impl SystemFile {
         };
         let metadata = file.metadata()?;
         Ok(SystemFile {
+            #[cfg(target_os = "linux")]
+            stream: streams::Peeker::new(&file, metadata.file_type()),
             files: [file.try_clone()?, file],
-            modified: metadata.modified().ok(),
             size: if metadata.is_file() {
                 metadata.len()
             } else {
                 0
             },
-            #[cfg(target_os = "linux")]
-            stream: streams::Peeker::new(metadata.file_type()),
         })
     }
 
@@ -61,25 +58,8 @@ impl SystemFile {
         Ok(())
     }
 
-    fn refuse_early_end(&self, count: usize) -> io::Result<usize> {
-        if count == 0 && self.files[0].metadata()?.len() < self.size {
-            return Err(io::Error::other(
-                "the file became shorter while it was read",
-            ));
-        }
-        Ok(count)
-    }
-
-    #[cfg_attr(not(unix), allow(unused_variables))]
+    #[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
     fn peek_once(&mut self, buffer: &mut [u8]) -> Option<io::Result<usize>> {
-        // The files of `/proc` have the size 0, and may give other bytes each time.
-        #[cfg(unix)]
-        if self.size > 0
-            && let Ok(position) = io::Seek::stream_position(&mut self.files[0])
-        {
-            let count = std::os::unix::fs::FileExt::read_at(&self.files[0], buffer, position);
-            return Some(count.and_then(|count| self.refuse_early_end(count)));
-        }
         #[cfg(target_os = "linux")]
         if let Some(stream) = &mut self.stream {
             return stream.peek(&self.files[0], buffer);
@@ -92,11 +72,19 @@ impl Read for SystemFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.wait()?;
         let count = self.files[1].read(buffer)?;
-        self.refuse_early_end(count)
+        if count == 0 {
+            twins::refuse_early_end(&self.files[0], self.size)?;
+        }
+        Ok(count)
     }
 }
 
 impl Source for SystemFile {
+    fn twins(&self) -> Option<io::Result<[Box<dyn Source>; 2]>> {
+        // The files of `/proc` have the size 0, and may give other bytes each time.
+        (self.size > 0).then(|| twins::of(&self.files[0]))
+    }
+
     fn peek(&mut self, buffer: &mut [u8]) -> Option<io::Result<usize>> {
         if let Err(error) = self.wait() {
             return Some(Err(error));
@@ -108,21 +96,16 @@ impl Source for SystemFile {
         }
         Some(peeked)
     }
-
-    fn was_modified(&self) -> bool {
-        self.size > 0
-            && self.files[0]
-                .metadata()
-                .is_ok_and(|now| now.modified().ok() != self.modified)
-    }
 }
 
 #[cfg(target_os = "linux")]
 #[allow(unsafe_code, reason = "the standard library cannot peek into a pipe")]
 mod streams {
+    use crate::read::intake::stream::PIECE_BYTES;
+    use rustix::pipe::{fcntl_getpipe_size, fcntl_setpipe_size};
     use std::fs::{File, FileType};
     use std::io::{self, ErrorKind, PipeReader, PipeWriter, Read};
-    use std::os::fd::AsRawFd;
+    use std::os::fd::{AsFd, AsRawFd};
     use std::os::unix::fs::FileTypeExt;
 
     pub(super) enum Peeker {
@@ -132,11 +115,17 @@ mod streams {
     }
 
     impl Peeker {
-        pub(super) fn new(kind: FileType) -> Option<Peeker> {
+        pub(super) fn new(file: &File, kind: FileType) -> Option<Peeker> {
             if !kind.is_fifo() {
                 return kind.is_socket().then_some(Peeker::Socket);
             }
             let (reader, writer) = io::pipe().ok()?;
+            for pipe in [file.as_fd(), writer.as_fd()] {
+                if fcntl_getpipe_size(pipe).is_ok_and(|size| size < PIECE_BYTES) {
+                    // A smaller pipe only costs time.
+                    let _ = fcntl_setpipe_size(pipe, PIECE_BYTES);
+                }
+            }
             // SAFETY: the call takes only integers.
             let result =
                 unsafe { libc::fcntl(reader.as_raw_fd(), libc::F_SETFL, libc::O_NONBLOCK) };

@@ -113,7 +113,8 @@ pub enum Step<R = Record> {
 
 impl Step<()> {
     /// Adds the record that the step has filled.
-    pub fn with(self, record: Record) -> Step {
+    pub fn with(self, mut record: Record) -> Step {
+        record.seal();
         match self {
             Step::Record(process, ()) => Step::Record(process, record),
             Step::Skipped => Step::Skipped,
@@ -384,7 +385,7 @@ impl<'p> Parser<'p> {
         Ok(self.step_into(&mut record)?.with(record))
     }
 
-    /// Like [`Parser::step`], but it reuses a record. Without a new one, that is left with any content.
+    /// Like [`Parser::step`], but it reuses a record, and may leave it unsealed. Without a new one, that is left with any content.
     #[inline]
     pub(crate) fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
         let step = match self.source {
@@ -392,6 +393,7 @@ impl<'p> Parser<'p> {
             _ => {
                 let step = self.step_in_trace(record)?;
                 if let (Step::Record(..), Some(digester)) = (&step, &mut self.messages.digester) {
+                    record.seal();
                     digester.take_frame(record.time, &record.frame);
                 }
                 step

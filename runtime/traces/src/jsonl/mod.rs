@@ -135,6 +135,7 @@ impl<'p> Codec<'p> {
         }
         let mut record = Record::default();
         if self.read_message(line, None, &mut record).is_some() {
+            record.seal();
             return Ok(Some(record));
         }
         let json = crate::notation::parse::bytes(line, encoding_rs::UTF_8)

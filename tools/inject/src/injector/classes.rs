@@ -139,7 +139,7 @@ impl Faults {
             let doubled = machine.copies().len() == 2;
             faults.learn(&mut known, recording, base);
             faults.touched(&mut known, recording, input, base, machine);
-            faults.at_points(recording, input, Machine::<M>::phases(), doubled);
+            faults.at_points::<M>(recording, input, doubled);
             base += recording.points.len() as i64;
         }
         for place in known.values() {
@@ -264,7 +264,7 @@ impl Faults {
     }
 
     /// What exists at one point only, and jumps from it.
-    fn at_points(&mut self, recording: &Recording, input: usize, phases: &[&str], doubled: bool) {
+    fn at_points<M: Mode>(&mut self, recording: &Recording, input: usize, doubled: bool) {
         let mut runs = false;
         for (index, point) in recording.points.iter().enumerate() {
             let class = |place, sort| Class {
@@ -289,10 +289,10 @@ impl Faults {
                 name,
                 index: 0,
             };
-            let jumps = Sort::Jumps(phases.len() as u32);
+            let jumps = Sort::Jumps(Machine::<M>::phases().len() as u32);
             self.classes.push(class(shared(PHASE), jumps));
             // A region runs from its first instruction to the next phase.
-            runs = !phases.contains(&point.site) && (runs || point.position.is_some());
+            runs = !Machine::<M>::is_phase(point.site) && (runs || point.position.is_some());
             if runs && doubled {
                 self.classes.push(class(shared(REGION), Sort::Turns));
             }

@@ -86,6 +86,7 @@ fn at_steps<M: Mode>(
     let drawer = Drawer {
         settings: settings.clone(),
         phases: Machine::<M>::phases(),
+        is_phase: Machine::<M>::is_phase,
         is_doubled: machine.copies().len() == 2,
         input: input as u32,
         step: 0,
@@ -104,6 +105,7 @@ fn at_steps<M: Mode>(
 struct Drawer {
     settings: Settings,
     phases: &'static [&'static str],
+    is_phase: fn(&str) -> bool,
     is_doubled: bool,
     input: u32,
     step: u32,
@@ -122,7 +124,7 @@ impl Observer for Drawer {
         groups: &mut dyn FnMut() -> Vec<Group>,
     ) {
         // A region runs from its first instruction to the next phase.
-        self.is_in_region = position.is_some() || self.is_in_region && !self.phases.contains(&site);
+        self.is_in_region = position.is_some() || self.is_in_region && !(self.is_phase)(site);
         let step = self.step;
         while self.steps.pop_if(|next| *next == step).is_some() {
             let class = self.place(&groups()).map(|(place, sort, lasting)| Class {

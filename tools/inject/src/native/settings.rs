@@ -34,6 +34,8 @@ pub struct Settings {
     pub mode: ModeName,
     /// Whether the process runs the code for two cores.
     pub two_cores: bool,
+    /// Whether each input runs twice in a batch.
+    pub batches: bool,
     /// What to draw, part by part.
     pub parts: Vec<Part>,
     /// Whether the process takes snapshots and is recovered from them, and faults happen then alone.

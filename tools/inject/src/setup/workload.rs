@@ -43,6 +43,8 @@ pub struct Workload {
     pub(crate) most_steps: u64,
     /// If the process repairs: what has flipped before the inputs with these ordinals.
     pub(super) old_damage: Option<BTreeMap<u64, OldDamage>>,
+    /// Whether each input runs twice in a batch.
+    pub(super) has_batches: bool,
     /// The first byte of each line of the source text.
     pub(super) line_starts: Vec<u32>,
 }
@@ -89,6 +91,7 @@ impl Workload {
             inputs,
             most_steps: MOST_STEPS,
             old_damage: None,
+            has_batches: false,
         };
         workload.lower_limits()?;
         Ok(workload)
@@ -97,6 +100,16 @@ impl Workload {
     /// The workload with another bound than [`MOST_STEPS`].
     pub fn bounded(self, most_steps: u64) -> Workload {
         Workload { most_steps, ..self }
+    }
+
+    /// The workload with a batch for each input, in which that runs twice.
+    pub fn in_batches(self) -> Workload {
+        let mut workload = Workload {
+            has_batches: true,
+            ..self
+        };
+        workload.options.limits.state_words *= 2;
+        workload
     }
 
     /// Lowers the limits of memory to four times what a run without a fault takes, so that a fault in
@@ -124,6 +137,7 @@ impl Workload {
     pub(crate) fn start<M: Mode>(&self) -> Result<Machine<M>, CampaignError> {
         let started = Machine::start(&self.program, &self.options);
         let mut machine = started.map_err(|error| CampaignError::Start(error.to_string()))?;
+        machine.has_batches = self.has_batches;
         if let Some(old_damage) = &self.old_damage {
             machine.enable_repair(old_damage.clone());
         }
@@ -144,6 +158,9 @@ impl Workload {
         crc.update(format!("{:?}", self.options).as_bytes());
         if let Some(old_damage) = &self.old_damage {
             crc.update(format!("{old_damage:?}").as_bytes());
+        }
+        if self.has_batches {
+            crc.update(b"batches");
         }
         for input in &self.inputs {
             crc.update(&input.ordinal.to_le_bytes());

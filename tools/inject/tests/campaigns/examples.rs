@@ -41,6 +41,27 @@ fn no_fault_is_silent_in_the_hardened_mode() {
 
 #[test]
 #[ignore = "second tier: slow"]
+fn no_fault_is_silent_in_a_batch() {
+    let samples = short_or_full(3_000, SAMPLES);
+    for name in EXAMPLES {
+        let workload = example(name).in_batches();
+        let report = run(
+            &workload,
+            &settings(ModeName::Hardened, samples),
+            &|_, _| {},
+        )
+        .unwrap();
+        assert_eq!((report.sdc_list, report.missed), (vec![], 0), "{name}");
+        assert!(
+            report.counts.trapped > samples / 10,
+            "{name}: {:?}",
+            report.counts
+        );
+    }
+}
+
+#[test]
+#[ignore = "second tier: slow"]
 fn without_hardening_many_faults_are_silent() {
     let settings = settings(ModeName::Plain, short_or_full(2_000, SAMPLES));
     for name in EXAMPLES {

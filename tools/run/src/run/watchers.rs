@@ -111,9 +111,11 @@ impl<'a> Watcher<'a> for Watchers<'a> {
         let injects_faults = !self.tools.flips.is_empty();
         let is_test = self.snapshot.is_some();
         let is_question = self.inspector.is_some();
+        let can_fail = injects_faults || is_test || is_question || !self.comparisons.is_empty();
         Role {
+            follows_inputs: can_fail || self.tools.invariants == When::Always,
             injects_faults,
-            can_fail: injects_faults || is_test || is_question || !self.comparisons.is_empty(),
+            can_fail,
             is_test,
             is_question,
             shows_counts: self.tools.snapshots.review.project_command.is_none(),

@@ -1,7 +1,10 @@
 //! The hardened mode: two lanes on two copies of the state. They take turns by instruction, or each has a core.
 
 mod phases;
+mod staged;
 mod two_cores;
+
+pub(crate) use two_cores::Solo;
 
 use super::agree::{agree, both};
 use super::dispatch::{Dispatcher, distances};
@@ -13,7 +16,7 @@ use crate::base::cores::has_second_core;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
-use crate::lane::choice::{Way, handler, has_right_way_to_error, next_handler, way_to_choice};
+use crate::lane::choice::{check_token, check_way, handler, has_right_way_to_error, next_handler};
 use crate::lane::exec::{Bases, Next};
 use crate::lane::inspect::{armed_timers, read_state};
 use crate::lane::progress::{Stage, UNGUARDED};
@@ -22,7 +25,7 @@ use crate::memory::delta::Stamp;
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Second};
 use crate::program::host_value::Value;
-use crate::program::instructions::{Opcode, StateOffset, Word};
+use crate::program::instructions::StateOffset;
 use crate::program::types::TypeId;
 use crate::program::{Handler, HandlerId, HandlerKind, Region};
 use crate::seam::{keeps, touch};
@@ -198,24 +201,8 @@ impl<D: Dispatcher> HardenedGate<D> {
     fn check_choice(&mut self) -> Result<(), Stop> {
         for lane in &mut self.lanes {
             lane.advance();
-            Self::check_way(lane)?;
+            check_way(lane)?;
             lane.advance();
-        }
-        Ok(())
-    }
-
-    #[inline(always)]
-    fn check_way(lane: &Lane) -> Result<(), Stop> {
-        let way = way_to_choice(black_box(lane));
-        touch(&lane.trail);
-        touch(&lane.work.borders);
-        let is_other = |way: &Way| way.trail != lane.trail;
-        if way.as_ref().is_none_or(is_other) && keeps(Check::Trail) {
-            return Err(Trap::Guard.into());
-        }
-        let is_other = |way: &Way| way.borders != lane.work.borders;
-        if way.as_ref().is_none_or(is_other) && keeps(Check::Borders) {
-            return Err(Trap::Stage.into());
         }
         Ok(())
     }
@@ -287,24 +274,8 @@ impl<D: Dispatcher> HardenedGate<D> {
     /// the *other* lane's code.
     fn check_tokens(&self) -> Result<(), Stop> {
         let [a, b] = &self.lanes;
-        for (lane, other) in [(a, b), (b, a)] {
-            touch(&lane.token);
-            let (position, signature) = lane.token;
-            let chosen = lane.choice().ok_or(Trap::Handler)?;
-            let body = handler(&other.constants.program, chosen)?.body;
-            let inside = (body.start.0..body.end.0).contains(&position);
-            let code = &other.constants.code;
-            let words = (code.word(position), code.word(position.wrapping_add(1)));
-            let (Some(end), Some(expected)) = words else {
-                return Err(Trap::Token.into());
-            };
-            let opcode = Word(end).opcode();
-            let halts = opcode == Opcode::Halt as u8 || opcode == Opcode::Result as u8;
-            if !inside || !halts || expected != signature {
-                return Err(Trap::Token.into());
-            }
-        }
-        Ok(())
+        check_token(a, b)?;
+        check_token(b, a)
     }
 
     /// Both copies get room for what the logs write. The last thing that can fail.
@@ -384,6 +355,8 @@ impl<D: Dispatcher> HardenedGate<D> {
 impl<D: Dispatcher> Gate for HardenedGate<D> {
     #[cfg(pasc_probe)]
     const PHASES: &[&str] = Self::PHASE_NAMES;
+    #[cfg(pasc_probe)]
+    const BATCH_PHASES: [&[&str]; 2] = [Self::STAGED_NAMES, Self::COMMIT_NAMES];
 
     fn new(parts: &LaneParts) -> Result<HardenedGate<D>, Stop> {
         let (lane_a, copy_a) = Lane::new(parts, POISON[0])?;
@@ -440,6 +413,18 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
             return self.handle_on_two_cores(input, out);
         }
         self.run_phases(input, out)
+    }
+
+    fn stage(&mut self, inputs: [&Input; 2], unused: &mut Emission) {
+        self.stage_in_lockstep(inputs, unused);
+    }
+
+    fn halves(&mut self) -> Option<[Solo<'_>; 2]> {
+        Some(self.solos())
+    }
+
+    fn commit_staged(&mut self, counts: [u64; 2]) -> Result<(), Stop> {
+        self.commit_batch(counts)
     }
 
     fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {
@@ -512,7 +497,7 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
         self.apart()?;
         let [lane_a, lane_b] = &self.lanes;
         let [copy_a, copy_b] = &self.copies;
-        if copy_a != copy_b || !copy_a.is_a_state() {
+        if copy_a != copy_b || !copy_a.is_a_state() || lane_a.staged.is_open() {
             return Err(Trap::State.into());
         }
         if !lane_a.has_same_constants(lane_b) {

@@ -16,7 +16,9 @@ use crate::gate::agree::agree;
 use crate::gate::dispatch::Dispatcher;
 #[cfg(pasc_probe)]
 use crate::gate::stepped;
-use crate::gate::{Emission, ON, Outcome, SPOILT, append_with_crc, phases, record, would_change};
+use crate::gate::{
+    Emission, ON, Outcome, Phase, SPOILT, append_with_crc, phases, record, would_change,
+};
 use crate::lane::{Lane, NOTHING};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Second};
@@ -24,11 +26,9 @@ use crate::memory::{First, Second};
 use crate::seam::Visitor;
 use crate::seam::{keeps, point, touch};
 
-/// How a phase ends.
-type Phase = Result<Option<Outcome>, Stop>;
-
 impl<D: Dispatcher> HardenedGate<D> {
     phases! {
+        run_phases, PHASE_NAMES:
         enter_a enter_b check_entry receive_a receive_b check_received choose_handler run_handler
         note_a note_b check_notes compare_lanes check_choices reserve_room write_record_a
         write_record_b apply_a apply_b hand_out_record hand_out
@@ -89,9 +89,18 @@ impl<D: Dispatcher> HardenedGate<D> {
         ON
     }
 
-    /// Copies and limits fit together; what never changes is compared now and then.
+    /// A single message would drop the log of a batch.
     #[inline(always)]
     pub(super) fn check_entered(&self, input: &Input) -> Result<(), Stop> {
+        if self.lanes.iter().any(|lane| lane.staged.is_open()) {
+            return Err(Trap::Stage.into());
+        }
+        self.check_constants(input.ordinal.is_multiple_of(SCRUB_EVERY))
+    }
+
+    /// Copies and limits fit together; with `scrub`, all that never changes is compared.
+    #[inline(always)]
+    pub(super) fn check_constants(&self, scrub: bool) -> Result<(), Stop> {
         if !self.copies.iter().all(StateCopy::is_a_state) {
             return Err(Trap::State.into());
         }
@@ -103,7 +112,6 @@ impl<D: Dispatcher> HardenedGate<D> {
         }
         touch(&a.constants.limits);
         touch(&b.constants.limits);
-        let scrub = input.ordinal.is_multiple_of(SCRUB_EVERY);
         if a.constants.limits != b.constants.limits && keeps(Check::Limits)
             || scrub && !a.has_same_constants(b)
         {
@@ -131,7 +139,7 @@ impl<D: Dispatcher> HardenedGate<D> {
 
     /// What the lanes noted, if they agree on it; the notes are used up.
     #[inline(always)]
-    fn agreed(&mut self, otherwise: Trap) -> Result<(), Stop> {
+    pub(super) fn agreed(&mut self, otherwise: Trap) -> Result<(), Stop> {
         let [a, b] = self.lanes.each_mut().map(|lane| {
             touch(&lane.noted);
             std::mem::replace(&mut lane.noted, NOTHING)
@@ -140,7 +148,7 @@ impl<D: Dispatcher> HardenedGate<D> {
     }
 
     #[inline(always)]
-    fn check_received(&mut self, _: &Input, _: &mut Emission) -> Phase {
+    pub(super) fn check_received(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.agreed(Trap::Decoded)?;
         let [a, b] = &self.lanes;
         touch(&a.kind);
@@ -152,7 +160,7 @@ impl<D: Dispatcher> HardenedGate<D> {
     }
 
     #[inline(always)]
-    fn choose_handler(&mut self, _: &Input, _: &mut Emission) -> Phase {
+    pub(super) fn choose_handler(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let chosen = self.choose()?;
         if self.note_choice(chosen) {
             ON
@@ -163,13 +171,13 @@ impl<D: Dispatcher> HardenedGate<D> {
     }
 
     #[inline(always)]
-    fn run_handler(&mut self, _: &Input, _: &mut Emission) -> Phase {
+    pub(super) fn run_handler(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.run_body()?;
         ON
     }
 
     #[inline(always)]
-    fn note_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
+    pub(super) fn note_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let ([a, _], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
         a.noted = a.note_message::<First>(copy_a, copy_b);
         touch(&a.noted);
@@ -177,7 +185,7 @@ impl<D: Dispatcher> HardenedGate<D> {
     }
 
     #[inline(always)]
-    fn note_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
+    pub(super) fn note_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
         let ([_, b], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
         let (copy_b, copy_a) = (black_box(copy_b), black_box(copy_a));
         b.noted = b.note_message::<Second>(copy_b, copy_a);
@@ -186,7 +194,7 @@ impl<D: Dispatcher> HardenedGate<D> {
     }
 
     #[inline(always)]
-    fn check_notes(&mut self, _: &Input, _: &mut Emission) -> Phase {
+    pub(super) fn check_notes(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.agreed(Trap::Delta)?;
         ON
     }
@@ -204,7 +212,7 @@ impl<D: Dispatcher> HardenedGate<D> {
     }
 
     #[inline(always)]
-    fn reserve_room(&mut self, _: &Input, _: &mut Emission) -> Phase {
+    pub(super) fn reserve_room(&mut self, _: &Input, _: &mut Emission) -> Phase {
         self.reserve()?;
         ON
     }

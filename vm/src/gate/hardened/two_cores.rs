@@ -16,7 +16,7 @@ use crate::gate::agree::agree;
 use crate::gate::dispatch::{Dispatcher, agree_on_runs, alone};
 use crate::gate::{Emission, Outcome, append_with_crc, record};
 use crate::lane::Lane;
-use crate::lane::choice::{handler, next_handler};
+use crate::lane::choice::{check_way, handler, next_handler};
 use crate::lane::exec::{Bases, Next};
 use crate::lane::progress::{Stage, UNGUARDED};
 use crate::memory::state::StateCopy;
@@ -25,8 +25,9 @@ use crate::program::{Region, signature};
 use crate::seam::keeps;
 
 /// One lane, as its core runs it.
-struct Side<'s> {
-    lane: &'s mut Lane,
+#[repr(align(128))]
+pub(crate) struct Solo<'s> {
+    pub(crate) lane: &'s mut Lane,
     own: &'s StateCopy,
     other: &'s StateCopy,
     /// Sums up the blocks that the lane has run, and the errors that it has met.
@@ -36,7 +37,16 @@ struct Side<'s> {
 /// Whether a handler ran, and the lane's path.
 type Run = (Result<bool, Stop>, u64);
 
-impl Side<'_> {
+impl<'s> Solo<'s> {
+    pub(super) fn new(lane: &'s mut Lane, own: &'s StateCopy, other: &'s StateCopy) -> Solo<'s> {
+        Solo {
+            lane,
+            own,
+            other,
+            path: 0,
+        }
+    }
+
     /// The lane has the role `First`, which differs from `Second` only in what fault injection calls it.
     fn run(mut self, input: &Input) -> Run {
         (self.handle(black_box(input)), self.path)
@@ -45,6 +55,36 @@ impl Side<'_> {
     fn handle(&mut self, input: &Input) -> Result<bool, Stop> {
         self.lane.enter(input, self.own);
         self.lane.receive::<First>(self.own, self.other)?;
+        let has_run = self.run_handler()?;
+        let lane = &mut *self.lane;
+        if has_run && lane.makes_records() {
+            record::write_record(
+                &lane.constants,
+                &lane.work.delta,
+                self.own,
+                &mut lane.record,
+            );
+        }
+        Ok(has_run)
+    }
+
+    /// Runs an input of a batch. The lane notes whether it has stopped.
+    pub(crate) fn run_staged(&mut self, input: &Input) {
+        let mut run = || {
+            self.lane.enter_staged(input, self.own)?;
+            self.lane.receive_staged::<First>(self.own, self.other)?;
+            self.path = 0;
+            self.run_handler()?;
+            self.lane.end_staged(self.path)
+        };
+        if let Err(stop) = run() {
+            self.lane.staged.stop = Some(stop);
+        }
+    }
+
+    /// Returns false if no guard holds.
+    #[inline(always)]
+    fn run_handler(&mut self) -> Result<bool, Stop> {
         let Some(body) = self.choose()? else {
             return Ok(false);
         };
@@ -55,14 +95,6 @@ impl Side<'_> {
         lane.token = lane.work.halt;
         lane.advance();
         lane.note_message::<First>(self.own, self.other)?;
-        if lane.makes_records() {
-            record::write_record(
-                &lane.constants,
-                &lane.work.delta,
-                self.own,
-                &mut lane.record,
-            );
-        }
         Ok(true)
     }
 
@@ -149,14 +181,7 @@ impl<D: Dispatcher> HardenedGate<D> {
         input: &Input,
         out: &mut Emission,
     ) -> Result<Outcome, Stop> {
-        let ([a, b], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
-        let side = |lane, own, other| Side {
-            lane,
-            own,
-            other,
-            path: 0,
-        };
-        let (a, b) = (side(a, copy_a, copy_b), side(b, copy_b, copy_a));
+        let [a, b] = self.solos();
         let (a, b) = on_each(|| a.run(input), || b.run(input));
         let judge = || black_box(&*self).judge(input, [a, b]);
         let (verdict_a, verdict_b) = on_each(judge, judge);
@@ -191,7 +216,7 @@ impl<D: Dispatcher> HardenedGate<D> {
         }
         if end? {
             self.check_agreement()?;
-            self.lanes.iter().try_for_each(Self::check_way)?;
+            self.lanes.iter().try_for_each(check_way)?;
             self.check_records()?;
         }
         end

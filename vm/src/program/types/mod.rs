@@ -511,6 +511,7 @@ impl TypeTable {
 
     /// A hash over the structure of the type: the names of records and fields, and their types.
     /// Two programs whose message types have the same fingerprint can talk to each other.
+    #[inline]
     pub fn fingerprint(&self, id: TypeId) -> u64 {
         self.layout(id).map_or(0, |layout| {
             touch(&layout.fingerprint);

@@ -151,6 +151,16 @@ impl Scalar for Result<(), Stop> {
     }
 }
 
+impl Scalar for Option<Stop> {
+    const BITS: u8 = 1;
+    fn get(&self) -> u64 {
+        u64::from(self.is_some())
+    }
+    fn put(&mut self, value: u64) {
+        *self = (value & 1 == 1).then_some(Stop::refused(crate::base::error::Refusal::Body));
+    }
+}
+
 /// What a visit is for.
 pub(crate) enum Purpose<'v> {
     /// Tell of every group.

@@ -84,16 +84,6 @@ impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
         }
     }
 
-    /// A word that the message has seldom written.
-    #[inline(always)]
-    fn old_word(&self, address: u64) -> Option<u64> {
-        if SPACE == LANE {
-            self.0.peek_index(address)
-        } else {
-            self.0.peek_unchanged(address)
-        }
-    }
-
     /// A word that is seldom in the processor's cache.
     #[inline(always)]
     fn far_word(&self, address: u64) -> Option<u64> {
@@ -125,13 +115,13 @@ impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
         if entry == 0 {
             return Some(0);
         }
-        let stored = self.old_word(at(entry, ENTRY_KEY.into()))? ^ SPACE;
-        let header = self.old_word(stored)?;
+        let stored = self.word(at(entry, ENTRY_KEY.into()))? ^ SPACE;
+        let header = self.word(stored)?;
         if low(header) != length || SPACE == LANE && header & WINDOW != 0 {
             return None;
         }
         for (word, address) in words.iter().zip(stored + 1..) {
-            if self.old_word(address)? != *word {
+            if self.word(address)? != *word {
                 return None;
             }
         }
@@ -148,7 +138,7 @@ impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
         if buckets > 1 {
             let bucket = bucket_of(hash, buckets);
             if buckets > 2 * SEGMENT {
-                block = self.old_word(block + bucket / 2 / SEGMENT)?;
+                block = self.word(block + bucket / 2 / SEGMENT)?;
             }
             entry = low(self.far_word(at(block, bucket / 2 % SEGMENT))? >> (32 * (bucket % 2)));
         }

@@ -51,6 +51,7 @@ pub(crate) fn given(target: &Target, settings: &Settings) -> Result<Vec<u8>, Nat
         events,
         repairs: repair.is_some(),
         two_cores: settings.two_cores,
+        batches: settings.batches,
     };
     postcard::to_vec(&given).map_err(|error| NativeError::Start(error.to_string()))
 }

@@ -7,7 +7,9 @@
 use super::held::{FRAMES, RECORDS, put};
 use super::protocol::{End, Event, GivenInput, Kind};
 use pasc_vm::Program;
-use pasc_vm::process::{self, Batch, Input, Location, Mode, Options, Process, StartError};
+use pasc_vm::process::{
+    self, Batch, Failure, Handled, Input, Location, Mode, Options, Process, StartError,
+};
 use pasc_vm::recovery::{RecoverError, Recovery, Released};
 use pasc_vm::verify::Verified;
 
@@ -101,6 +103,7 @@ pub(crate) struct Host<M: Mode> {
     released: u64,
     with_state: bool,
     repairs: bool,
+    pub(crate) has_batches: bool,
 }
 
 impl<M: Mode> Host<M> {
@@ -124,6 +127,7 @@ impl<M: Mode> Host<M> {
             records: Vec::new(),
             with_state,
             repairs: false,
+            has_batches: false,
         })
     }
 
@@ -147,7 +151,11 @@ impl<M: Mode> Host<M> {
             frame: &input.frame,
             crc: input.crc,
         };
-        let whole = self.process.handle_batch([input], &mut self.batch);
+        let whole = if self.has_batches {
+            self.handle_doubled(&input)
+        } else {
+            self.process.handle_batch([input], &mut self.batch)
+        };
         let kind = match (whole, self.batch.ends.pop()) {
             (Err(failure), _) => Kind::Trap(failure.to_string().into_bytes()),
             (Ok(()), Some(end)) => match end {
@@ -158,7 +166,7 @@ impl<M: Mode> Host<M> {
                 }
                 process::End::Failed(error) => Kind::Error {
                     text: error.to_string().into_bytes(),
-                    ordinal: input.ordinal,
+                    ordinal: input.ordinal << u32::from(self.has_batches),
                     checksum: self.process.error_checksum(),
                 },
             },
@@ -177,6 +185,23 @@ impl<M: Mode> Host<M> {
             let _ = self.process.scrub(0..usize::MAX);
         }
         kind
+    }
+
+    /// Like [`Process::handle_batch`], for [`Process::handle_doubled`].
+    fn handle_doubled(&mut self, input: &Input) -> Result<(), Failure> {
+        let end = match self.process.handle_doubled(input) {
+            Ok(Handled::Done { handler, outputs }) => {
+                outputs.bytes().clone_into(&mut self.batch.frames);
+                process::End::Handled(handler)
+            }
+            Ok(Handled::Unhandled(kind)) => process::End::Unhandled(kind),
+            Ok(Handled::Refused(refusal)) => process::End::Refused(refusal),
+            Err(Failure::Error(error)) => process::End::Failed(error),
+            Err(failure) => return Err(failure),
+        };
+        self.process.spoil();
+        self.batch.ends.push(end);
+        Ok(())
     }
 
     /// A recovery needs the records since its snapshot.

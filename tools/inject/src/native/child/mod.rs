@@ -194,6 +194,7 @@ fn subject<M: Mode + 'static>(given: &Given) -> Result<Box<dyn Subject>, String>
     let with_state = given.mode == ModeName::Plain;
     let later = given.upgrade.as_ref().unwrap_or(&given.program);
     let mut host = Host::<M>::start(&given.program, later, options(given)?, with_state)?;
+    host.has_batches = given.batches;
     if given.repairs {
         host.enable_repair();
     }

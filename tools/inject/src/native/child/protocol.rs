@@ -40,6 +40,7 @@ pub(crate) struct Given {
     pub(crate) repairs: bool,
     /// Whether it runs the code for two cores.
     pub(crate) two_cores: bool,
+    pub(crate) batches: bool,
 }
 
 /// What the host does next.

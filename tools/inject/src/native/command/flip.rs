@@ -1,4 +1,4 @@
-//! Stops the main thread of a running process, flips one bit, and lets it go on.
+//! Stops a thread of a run that computes, flips one bit, and lets it go on.
 
 use super::process::Process;
 use crate::native::tracer::code::{Decoded, symbol_at};
@@ -7,10 +7,12 @@ use crate::native::tracer::tracee::{GENERAL, Registers, general};
 use crate::native::tracer::vector::{self, Vector};
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::Signal;
-use nix::sys::wait::WaitStatus;
+use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
+use nix::unistd::Pid;
+use pasc_host::cores::THREAD_NAME;
 use pasc_traces::random::Random;
 use std::fmt;
-use std::fs::File;
+use std::fs::{DirEntry, File};
 use std::io::{self, ErrorKind};
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
@@ -90,19 +92,43 @@ pub(super) fn inject(
         // Another process may have its id by now.
         return Err(ErrorKind::NotFound.into());
     }
-    let id = process.id;
-    ptrace::seize(id, Options::PTRACE_O_EXITKILL)?;
-    ptrace::interrupt(id)?;
-    let fault = Stopped::new(process, random).and_then(|stopped| stopped.flip(target));
-    ptrace::detach(id, None)?;
+    let thread = second_side(process.id)
+        .filter(|_| random.below(2) == 0)
+        .unwrap_or(process.id);
+    ptrace::seize(thread, Options::PTRACE_O_EXITKILL)?;
+    ptrace::interrupt(thread)?;
+    let fault = Stopped::new(process, thread, random).and_then(|stopped| stopped.flip(target));
+    if ptrace::detach(thread, None).is_err() && thread != process.id {
+        // The process cannot end until its traced thread has been waited for.
+        process.kill();
+        while let Ok(WaitStatus::PtraceEvent(..) | WaitStatus::Stopped(..)) =
+            waitpid(thread, Some(WaitPidFlag::__WALL))
+        {}
+        return Err(ErrorKind::NotFound.into());
+    }
     fault
 }
 
-/// Waits until a process stops, and returns its registers.
-fn wait_for_stop(process: &mut Process) -> io::Result<Registers> {
-    match process.wait()? {
+/// The thread on the core of lane B, if the run has one.
+fn second_side(process: Pid) -> Option<Pid> {
+    let threads = std::fs::read_dir(format!("/proc/{process}/task")).ok()?;
+    let name = |thread: &DirEntry| std::fs::read_to_string(thread.path().join("comm"));
+    let found = threads
+        .flatten()
+        .find(|it| name(it).is_ok_and(|name| name.trim_end() == THREAD_NAME))?;
+    Some(Pid::from_raw(found.file_name().to_str()?.parse().ok()?))
+}
+
+/// Waits until a thread stops, and returns its registers.
+fn wait_for_stop(process: &mut Process, thread: Pid) -> io::Result<Registers> {
+    let status = if thread == process.id {
+        process.wait()?
+    } else {
+        waitpid(thread, Some(WaitPidFlag::__WALL))?
+    };
+    match status {
         WaitStatus::PtraceEvent(_, Signal::SIGTRAP, _)
-        | WaitStatus::Stopped(_, Signal::SIGTRAP) => Ok(ptrace::getregs(process.id)?),
+        | WaitStatus::Stopped(_, Signal::SIGTRAP) => Ok(ptrace::getregs(thread)?),
         _ => Err(ErrorKind::NotFound.into()),
     }
 }
@@ -112,16 +138,22 @@ struct Stopped<'a> {
     memory: File,
     mappings: Vec<Mapping>,
     process: &'a mut Process,
+    thread: Pid,
     random: &'a mut Random,
 }
 
 impl<'a> Stopped<'a> {
-    fn new(process: &'a mut Process, random: &'a mut Random) -> io::Result<Stopped<'a>> {
+    fn new(
+        process: &'a mut Process,
+        thread: Pid,
+        random: &'a mut Random,
+    ) -> io::Result<Stopped<'a>> {
         Ok(Stopped {
-            registers: wait_for_stop(process)?,
+            registers: wait_for_stop(process, thread)?,
             memory: File::open(format!("/proc/{}/mem", process.id))?,
             mappings: mappings_of(process.id).map_err(io::Error::other)?,
             process,
+            thread,
             random,
         })
     }
@@ -131,8 +163,13 @@ impl<'a> Stopped<'a> {
         let bytes = match target {
             Target::Registers => None,
             Target::Stack => {
-                let top =
-                    crate::native::host::start_of_stack(self.process.id).filter(|top| *top >= rsp);
+                // The C library keeps its record of any other thread above that thread's stack.
+                let top = if self.thread == self.process.id {
+                    crate::native::host::start_of_stack(self.process.id)
+                } else {
+                    Some(self.registers.fs_base)
+                };
+                let top = top.filter(|top| *top >= rsp);
                 let frames = rsp - RED_ZONE_BYTES..top.ok_or(ErrorKind::NotFound)?;
                 Some(self.word_in(&[frames])?)
             }
@@ -168,7 +205,7 @@ impl<'a> Stopped<'a> {
             _ => {
                 let register = Vector(self.random.below(Vector::ALL.into()) as u8);
                 let bit = self.random.below(register.bits().into()) as u16;
-                if vector::flip(self.process.id, register, bit)? {
+                if vector::flip(self.thread, register, bit)? {
                     return Ok(format!("bit {bit} of {}", register.name()));
                 }
                 return self.flip_register();
@@ -176,7 +213,7 @@ impl<'a> Stopped<'a> {
         };
         let place = format!("bit {bit} of {name} ({word:#x})");
         *word ^= 1 << bit;
-        ptrace::setregs(self.process.id, registers)?;
+        ptrace::setregs(self.thread, registers)?;
         Ok(place)
     }
 
@@ -186,7 +223,7 @@ impl<'a> Stopped<'a> {
         let around = self.read::<16>(address & !15)?;
         // The sandbox has made `/proc` read-only, so the word is written through ptrace.
         let word = i64::from_le_bytes(self.read(address & !7)?) ^ 1 << (address % 8 * 8 + bit);
-        ptrace::write(self.process.id, (address & !7) as ptrace::AddressType, word)?;
+        ptrace::write(self.thread, (address & !7) as ptrace::AddressType, word)?;
         Ok(format!(
             "bit {bit} of the byte at {address:#x} (in `{}`)",
             around.escape_ascii()
@@ -247,8 +284,8 @@ impl<'a> Stopped<'a> {
                     return Ok(touch.address..touch.address + touch.bytes.max(1));
                 }
             }
-            ptrace::step(self.process.id, None)?;
-            self.registers = wait_for_stop(self.process)?;
+            ptrace::step(self.thread, None)?;
+            self.registers = wait_for_stop(self.process, self.thread)?;
         }
         Err(ErrorKind::NotFound.into())
     }

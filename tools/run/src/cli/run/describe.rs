@@ -2,7 +2,7 @@
 
 use super::{RunArgs, recorded};
 use crate::project::may_be_trace;
-use crate::run::StatsForm;
+use crate::run::{StateForm, StatsForm};
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
 use pasc_job::file::{self, Changes, JobFile, with_settings_of_job};
@@ -94,6 +94,24 @@ impl Request {
             origin: None,
             note: None,
         }
+    }
+
+    /// Unless it is told otherwise, a run takes two cores if it has batches. Without those, the cores would meet for each input.
+    pub(super) fn wants_two_cores(&self) -> bool {
+        let (args, options) = (&self.args, &self.job.args);
+        let follows_inputs = args.withholds_outputs()
+            || args.compare
+            || args.coverage.is_wanted()
+            || !args.flip.is_empty()
+            || args.state == Some(StateForm::Changes)
+            || options.recorded.check;
+        // A container's quota counts too.
+        let has_two = || std::thread::available_parallelism().is_ok_and(|count| count.get() > 1);
+        let is_hardened = options.protection.mode != [ModeName::Plain];
+        options
+            .protection
+            .two_cores
+            .unwrap_or_else(|| is_hardened && !follows_inputs && has_two())
     }
 
     pub(super) fn of_file(args: RunArgs, path: &Path, changes: Changes) -> Result<Request, Failed> {
@@ -227,39 +245,42 @@ impl Request {
             .modes()
             .iter()
             .all(|mode| *mode == ModeName::Plain);
-        Some(if is_plain && (protection.repair || protection.two_cores) {
-            "`--repair` and `--two-cores` need two copies, and `--mode plain` has one"
-        } else if args.new_state && self.state_places().is_none() {
-            "`--new-state` needs a job file with a line such as `state = \"books.state\"`, and has no effect on a test"
-        } else if (args.recount.is_given() || args.new_history) && self.state_places().is_none() {
-            "only a job with a `state` has a history"
-        } else if args.recount.is_given() && self.experiment().is_some() {
-            "`--recount` takes its settings from the kept runs; to give them others, change the job file, and add `--todays-settings`"
-        } else if args.compare && self.state_places().is_some() && !args.new_state {
-            "`--compare` cannot start from a state; compare one of the job's tests instead"
-        } else if args.accept && protection.mode.len() > 1 {
-            "`--accept` takes one `--mode`"
-        } else if is_csv && (args.state.is_some() || args.stats == Some(StatsForm::Json)) {
-            "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`"
-        } else if options.output == Some(Format::Lines)
-            && (args.state.is_some() || args.stats == Some(StatsForm::Json))
-        {
-            "`--state` and `--stats=json` print JSON, which does not go with plain lines; use `--output bodies`"
-        } else if args.inspect.is_given() && (args.accept || args.compare || prints_more) {
-            "`--explain` and `--changes` print only their answer; leave out `--accept`, `--compare`, and the options that choose or add output"
-        } else if options.print.checksums && protection.mode.len() > 1 {
-            "`--checksums` takes one `--mode`"
-        } else if options.print.checksums && args.coverage.uses_stdout() {
-            "`--checksums` cannot cover `--lcov -`; write the coverage to a file"
-        } else if given.no_escape && !is_csv && !has_results {
-            "`--no-escape` needs `--output csv`"
-        } else if given.durations.is_some() && !is_for_people {
-            "`--durations` needs `--output bodies` or `--output csv`"
-        } else if !given.places.is_empty() && !is_for_people {
-            "`--places` needs `--output bodies` or `--output csv`"
-        } else {
-            return None;
-        })
+        Some(
+            if is_plain && (protection.repair || protection.two_cores == Some(true)) {
+                "`--repair` and `--two-cores` need two copies, and `--mode plain` has one"
+            } else if args.new_state && self.state_places().is_none() {
+                "`--new-state` needs a job file with a line such as `state = \"books.state\"`, and has no effect on a test"
+            } else if (args.recount.is_given() || args.new_history) && self.state_places().is_none()
+            {
+                "only a job with a `state` has a history"
+            } else if args.recount.is_given() && self.experiment().is_some() {
+                "`--recount` takes its settings from the kept runs; to give them others, change the job file, and add `--todays-settings`"
+            } else if args.compare && self.state_places().is_some() && !args.new_state {
+                "`--compare` cannot start from a state; compare one of the job's tests instead"
+            } else if args.accept && protection.mode.len() > 1 {
+                "`--accept` takes one `--mode`"
+            } else if is_csv && (args.state.is_some() || args.stats == Some(StatsForm::Json)) {
+                "`--state` and `--stats=json` print JSON, which does not fit into CSV; use `--output bodies`"
+            } else if options.output == Some(Format::Lines)
+                && (args.state.is_some() || args.stats == Some(StatsForm::Json))
+            {
+                "`--state` and `--stats=json` print JSON, which does not go with plain lines; use `--output bodies`"
+            } else if args.inspect.is_given() && (args.accept || args.compare || prints_more) {
+                "`--explain` and `--changes` print only their answer; leave out `--accept`, `--compare`, and the options that choose or add output"
+            } else if options.print.checksums && protection.mode.len() > 1 {
+                "`--checksums` takes one `--mode`"
+            } else if options.print.checksums && args.coverage.uses_stdout() {
+                "`--checksums` cannot cover `--lcov -`; write the coverage to a file"
+            } else if given.no_escape && !is_csv && !has_results {
+                "`--no-escape` needs `--output csv`"
+            } else if given.durations.is_some() && !is_for_people {
+                "`--durations` needs `--output bodies` or `--output csv`"
+            } else if !given.places.is_empty() && !is_for_people {
+                "`--places` needs `--output bodies` or `--output csv`"
+            } else {
+                return None;
+            },
+        )
     }
 }
 

@@ -211,9 +211,10 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
         pasc_traces::inputs::release(expected);
     }
     let mut requests = both_requests(|side| Request::new(both[side]))?;
-    let wants_two_cores = |request: &Request| request.job.args.protection.two_cores;
-    if requests.iter().any(wants_two_cores) && requests[0].conflict().is_none() {
-        use_two_cores(&requests[0])?;
+    if requests.iter().any(Request::wants_two_cores)
+        && requests[0].conflict().is_none()
+        && use_two_cores(&requests)?
+    {
         // One core may have made both requests so far.
         requests = both_requests(|_| Request::new(&parse()?))?;
         if requests[0].args != *args {
@@ -265,13 +266,21 @@ fn both_requests(
     Err(Damaged("an argument").into())
 }
 
-fn use_two_cores(request: &Request) -> Result<(), Failed> {
-    use_two_cores_for_sides().map_err(|why| match why {
+/// Returns whether the run has them. It fails without them only if a setting asks for them.
+fn use_two_cores(requests: &[Request; 2]) -> Result<bool, Failed> {
+    let Err(why) = use_two_cores_for_sides() else {
+        return Ok(true);
+    };
+    let is_required = |request: &Request| request.job.args.protection.two_cores == Some(true);
+    if !requests.iter().any(is_required) {
+        return Ok(false);
+    }
+    Err(match why {
         NoSecondCore::NoThread(error) => Failed::io(format!(
             "`--two-cores` cannot start a thread: {error}; raise the limits on memory and threads"
         )),
         NoSecondCore::Impossible(why) => {
-            let advice = if request.args.options.protection.two_cores {
+            let advice = if requests[0].args.options.protection.two_cores.is_some() {
                 ""
             } else {
                 "; allow it two, or remove `two-cores` from the job file"

@@ -1,0 +1,128 @@
+//! Each side reads a regular file by itself, with its own descriptor and offset, so neither waits for the other.
+
+use super::Source;
+use crate::shared::Shared;
+use std::collections::VecDeque;
+use std::fs::File;
+use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
+use std::time::SystemTime;
+
+struct Twin {
+    file: File,
+    offset: u64,
+    /// The size and the time of the file when it was opened.
+    size: u64,
+    modified: Option<SystemTime>,
+    ahead: Shared<Ahead>,
+}
+
+/// What the side that is ahead has found.
+#[derive(Default)]
+struct Ahead {
+    /// The offset, length and CRC of each piece that the other side has still to read.
+    pieces: VecDeque<(u64, usize, u32)>,
+    end: Option<u64>,
+}
+
+impl Ahead {
+    /// Whether the other side has read other bytes for this piece.
+    fn differs(&mut self, offset: u64, count: usize, crc: u32) -> bool {
+        let mut earlier = std::iter::from_fn(|| self.pieces.pop_front_if(|it| it.0 <= offset));
+        earlier.any(|other| (other.0, other.1) == (offset, count) && other.2 != crc)
+    }
+}
+
+/// Both start at the present position of the file, which need not be 0 for stdin.
+pub(super) fn of(file: &File) -> io::Result<[Box<dyn Source>; 2]> {
+    let ahead = Shared::default();
+    let twin = || -> io::Result<Box<dyn Source>> {
+        let (mut file, metadata) = (file.try_clone()?, file.metadata()?);
+        Ok(Box::new(Twin {
+            offset: file.stream_position()?,
+            file,
+            size: metadata.len(),
+            modified: metadata.modified().ok(),
+            ahead: ahead.clone(),
+        }))
+    };
+    Ok([twin()?, twin()?])
+}
+
+/// Fails if a file that has ended is shorter than it was.
+pub(super) fn refuse_early_end(file: &File, size: u64) -> io::Result<()> {
+    if file.metadata()?.len() < size {
+        return Err(changed("the file became shorter while it was read"));
+    }
+    Ok(())
+}
+
+/// Only one side may notice the change, so this kind of error counts as the system's.
+fn changed(text: &str) -> io::Error {
+    io::Error::new(ErrorKind::ResourceBusy, text)
+}
+
+impl Source for Twin {}
+
+impl Read for Twin {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        // The lock also protects the position, which both descriptors share.
+        let ahead = &mut *self.ahead.lock();
+        // The other side's end can only hide what was appended, so a damaged one cuts nothing off.
+        let end = ahead.end.map_or(u64::MAX, |end| end.max(self.size));
+        let room = end.saturating_sub(self.offset).min(buffer.len() as u64);
+        self.file.seek(SeekFrom::Start(self.offset))?;
+        let count = self.file.read(&mut buffer[..room as usize])?;
+        if count == 0 && !buffer.is_empty() {
+            refuse_early_end(&self.file, self.size)?;
+            ahead.end.get_or_insert(self.offset);
+            return Ok(0);
+        }
+        let offset = self.offset;
+        let crc = crc32fast::hash(buffer.get(..count).unwrap_or_default());
+        self.offset += count as u64;
+        if ahead.pieces.back().is_none_or(|(last, ..)| *last < offset) {
+            ahead.pieces.push_back((offset, count, crc));
+        } else if ahead.differs(offset, count, crc)
+            && self.file.metadata()?.modified().ok() != self.modified
+        {
+            return Err(changed("the file was overwritten while it was read"));
+        }
+        Ok(count)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use std::io::Write;
+
+    /// Changes a file after the first side has read all of it, and returns what the second side gets.
+    fn read_after(change: impl FnOnce(&mut File) -> io::Result<()>) -> io::Result<String> {
+        let mut file = tempfile::tempfile()?;
+        file.write_all(b"old")?;
+        file.set_modified(SystemTime::UNIX_EPOCH)?;
+        file.rewind()?;
+        let [first, second] = of(&file)?;
+        assert_eq!(io::read_to_string(first)?, "old");
+        change(&mut file)?;
+        io::read_to_string(second)
+    }
+
+    #[test]
+    fn both_sides_get_the_same_end_of_a_growing_file() {
+        let read = read_after(|file| file.write_all(b"er"));
+        assert_eq!(read.ok().as_deref(), Some("old"));
+    }
+
+    #[test]
+    fn another_writer_is_not_taken_for_a_flipped_bit() {
+        let overwritten = read_after(|file| file.rewind().and_then(|()| file.write_all(b"new")));
+        let shortened = read_after(|file| file.set_len(1));
+        for (read, word) in [(overwritten, "overwritten"), (shortened, "shorter")] {
+            let error = read.expect_err("the file has changed");
+            assert!(
+                error.to_string().contains(word) && pasc_traces::unusable::is_from_system(&error)
+            );
+        }
+    }
+}
