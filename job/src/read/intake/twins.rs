@@ -2,6 +2,8 @@
 
 use super::Source;
 use crate::shared::Shared;
+use crc32fast::Hasher;
+use flate2::CrcReader;
 use std::collections::VecDeque;
 use std::fs::File;
 use std::io::{self, ErrorKind, Read, Seek, SeekFrom};
@@ -9,7 +11,10 @@ use std::time::SystemTime;
 
 struct Twin {
     file: File,
+    /// Where it has started, where it is, and the CRC of the bytes in between.
+    start: u64,
     offset: u64,
+    crc: Hasher,
     /// The size and the time of the file when it was opened.
     size: u64,
     modified: Option<SystemTime>,
@@ -19,7 +24,7 @@ struct Twin {
 /// What the side that is ahead has found.
 #[derive(Default)]
 struct Ahead {
-    /// The offset, length and CRC of each piece that the other side has still to read.
+    /// The offset and length of each piece that the other side has still to read, and the CRC up to its end.
     pieces: VecDeque<(u64, usize, u32)>,
     end: Option<u64>,
 }
@@ -37,8 +42,11 @@ pub(super) fn of(file: &File) -> io::Result<[Box<dyn Source>; 2]> {
     let ahead = Shared::default();
     let twin = || -> io::Result<Box<dyn Source>> {
         let (mut file, metadata) = (file.try_clone()?, file.metadata()?);
+        let start = file.stream_position()?;
         Ok(Box::new(Twin {
-            offset: file.stream_position()?,
+            start,
+            offset: start,
+            crc: Hasher::new(),
             file,
             size: metadata.len(),
             modified: metadata.modified().ok(),
@@ -61,6 +69,30 @@ fn changed(text: &str) -> io::Error {
     io::Error::new(ErrorKind::ResourceBusy, text)
 }
 
+fn overwritten() -> io::Error {
+    changed("the file was overwritten while it was read")
+}
+
+impl Twin {
+    fn was_modified(&self) -> io::Result<bool> {
+        Ok(self.file.metadata()?.modified().ok() != self.modified)
+    }
+
+    /// A file may grow while it is read. Any other change would mix two versions.
+    fn refuse_other_version(&self) -> io::Result<()> {
+        if !self.was_modified()? {
+            return Ok(());
+        }
+        (&self.file).seek(SeekFrom::Start(self.start))?;
+        let mut again = CrcReader::new((&self.file).take(self.offset - self.start));
+        io::copy(&mut again, &mut io::sink())?;
+        if again.crc().sum() != self.crc.clone().finalize() {
+            return Err(overwritten());
+        }
+        Ok(())
+    }
+}
+
 impl Source for Twin {}
 
 impl Read for Twin {
@@ -74,18 +106,18 @@ impl Read for Twin {
         let count = self.file.read(&mut buffer[..room as usize])?;
         if count == 0 && !buffer.is_empty() {
             refuse_early_end(&self.file, self.size)?;
+            self.refuse_other_version()?;
             ahead.end.get_or_insert(self.offset);
             return Ok(0);
         }
         let offset = self.offset;
-        let crc = crc32fast::hash(buffer.get(..count).unwrap_or_default());
+        self.crc.update(buffer.get(..count).unwrap_or_default());
+        let crc = self.crc.clone().finalize();
         self.offset += count as u64;
         if ahead.pieces.back().is_none_or(|(last, ..)| *last < offset) {
             ahead.pieces.push_back((offset, count, crc));
-        } else if ahead.differs(offset, count, crc)
-            && self.file.metadata()?.modified().ok() != self.modified
-        {
-            return Err(changed("the file was overwritten while it was read"));
+        } else if ahead.differs(offset, count, crc) && self.was_modified()? {
+            return Err(overwritten());
         }
         Ok(count)
     }
@@ -112,6 +144,26 @@ mod tests {
     fn both_sides_get_the_same_end_of_a_growing_file() {
         let read = read_after(|file| file.write_all(b"er"));
         assert_eq!(read.ok().as_deref(), Some("old"));
+    }
+
+    #[test]
+    fn a_change_behind_both_sides_is_noticed_at_the_end() -> io::Result<()> {
+        let mut file = tempfile::tempfile()?;
+        file.write_all(b"old old")?;
+        file.set_modified(SystemTime::UNIX_EPOCH)?;
+        file.rewind()?;
+        let mut sides = of(&file)?;
+        for side in &mut sides {
+            side.read_exact(&mut [0; 3])?;
+        }
+        file.rewind()?;
+        file.write_all(b"new new")?;
+        for side in sides {
+            assert!(
+                io::read_to_string(side).is_err_and(|it| it.to_string().contains("overwritten"))
+            );
+        }
+        Ok(())
     }
 
     #[test]
