@@ -2,7 +2,8 @@
 """Compares the processor time of hardened jobs with that of unprotected Python and DuckDB, for each feature and in two sizes.
 
 The programs are in `files/`, with their twins in `files/peers.py` and `files/peers.sql`. All must print the same rows. pasc's time includes
-its start and the compiler; the peers' clocks start after their imports. Needs the Python module `duckdb`."""
+its start and the compiler; the peers' clocks start after their imports. Each tool gets one core; two more columns compare pasc's default,
+two cores, with that. Needs the Python module `duckdb`."""
 
 import csv
 import gzip
@@ -13,6 +14,7 @@ import shutil
 import statistics
 import subprocess
 import sys
+import time
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from decimal import Decimal, InvalidOperation
@@ -22,6 +24,7 @@ from typing import NamedTuple
 from harness import PASC, ROOT, argument_parser, heading, isolate, new_directory, row, verdict
 
 PEERS = ["Python", "DuckDB"]
+RATIOS = [*(f"over {peer}" for peer in PEERS), "two cores: CPU", "elapsed"]
 START = datetime(2030, 1, 1, tzinfo=UTC)
 WORDS = ["Order", "refund", "Café", "card", "Zürich", "late", "gift", "INVOICE", "station", "shipping", "to", "for", "größer", "of"]
 
@@ -109,19 +112,20 @@ def plain(cell: str) -> str:
         return cell
 
 
-def run(tool: str, job: Job, folder: Path) -> float:
-    """Returns the processor time, and leaves the rows in a file with the tool's name."""
+def run(tool: str, job: Job, folder: Path, *options: str) -> tuple[float, float]:
+    """Returns the processor time and the elapsed time, and leaves the rows in a file with the tool's name."""
     command = [sys.executable, str(ROOT / "benches/files/peers.py"), tool, job.program, job.file]
     if tool == "pasc":
         (folder / "books.state").unlink(missing_ok=True)
         shutil.rmtree(folder / "books.history", ignore_errors=True)
-        command = [PASC, "run", *["--new-state"] * ("state" in job.settings)]
+        command = [PASC, "run", *options, *["--new-state"] * ("state" in job.settings)]
     with open(folder / tool, "w") as output, open(folder / "errors", "w+") as errors:
+        start = time.monotonic()
         _, status, usage = os.wait4(subprocess.Popen(command, cwd=folder, stdout=output, stderr=errors).pid, 0)
         errors.seek(0)
         if status != 0:
             verdict(False, f"{job.title}: {tool} has failed: {errors.read()}")
-        return usage.ru_utime + usage.ru_stime if tool == "pasc" else float(errors.read())
+        return usage.ru_utime + usage.ru_stime if tool == "pasc" else float(errors.read()), time.monotonic() - start
 
 
 def answers(tool: str, job: Job, folder: Path) -> list[list[str]]:
@@ -131,7 +135,7 @@ def answers(tool: str, job: Job, folder: Path) -> list[list[str]]:
 
 
 def measure(job: Job, folder: Path, rounds: int) -> list[float]:
-    """pasc's time, and its ratio to that of each peer. In each round, the tools run one after the other."""
+    """pasc's time, and the ratios. In each round, the tools run one after the other."""
     shutil.copy(ROOT / f"benches/files/{job.program}.pasc", folder / "main.pasc")
     lines = [
         'program = "main.pasc"',
@@ -145,18 +149,19 @@ def measure(job: Job, folder: Path, rounds: int) -> list[float]:
     (folder / "pasc.toml").write_text("\n".join(lines))
     figures = []
     for _ in range(rounds):
-        own = run("pasc", job, folder)
-        figures.append([own, *(own / run(peer, job, folder) for peer in PEERS)])
-    own_rows = answers("pasc", job, folder)
-    for peer in PEERS:
+        own, elapsed = run("pasc", job, folder, "--two-cores=false")
+        own_rows = answers("pasc", job, folder)
+        both, both_elapsed = run("pasc", job, folder)
+        figures.append([own, *(own / run(peer, job, folder)[0] for peer in PEERS), both / own, both_elapsed / elapsed])
+    for peer in [*PEERS, "pasc"]:
         if not own_rows or answers(peer, job, folder) != own_rows:
             verdict(False, f"{job.title}: the rows of {peer} differ from those of pasc")
     return list(map(statistics.median, zip(*figures, strict=True)))
 
 
 def cells(figures: list[float]) -> list[str]:
-    """Each size has a time and a ratio for each peer."""
-    return [f"{figure * 1000:,.0f}" if index % (1 + len(PEERS)) == 0 else f"{figure:.2f}" for index, figure in enumerate(figures)]
+    """Each size has a time and its ratios."""
+    return [f"{figure * 1000:,.0f}" if index % (1 + len(RATIOS)) == 0 else f"{figure:.2f}" for index, figure in enumerate(figures)]
 
 
 def main() -> None:
@@ -169,7 +174,7 @@ def main() -> None:
     folders = [new_directory(f"files{rows}") for rows in options.rows]
     for folder, rows in zip(folders, options.rows, strict=True):
         write_inputs(folder, rows)
-    heading("job", *(title for rows in options.rows for title in [f"{rows:,} rows, ms", *(f"over {peer}" for peer in PEERS)]))
+    heading("job", *(title for rows in options.rows for title in [f"{rows:,} rows, ms", *RATIOS]))
     table = []
     for job in JOBS:
         if job.program in options.programs or not options.programs:

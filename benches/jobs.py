@@ -2,10 +2,10 @@
 """Tries jobs under faults and at large sizes, and checks their results.
 
 `faults` runs `pasc inject --level run` on a job that sorts and writes two files, on one that continues from a state,
-on one that skips an overlap, on a recount, and on `pasc history verify`.
+on one that skips an overlap, on a recount, on `pasc history verify`, and on a long run with timers, on one core and on two.
 `history` prints the cost of a run, the cost of `verify`, and the history's size, after 100 and 1,000 daily runs.
 `sizes` prints the processor time and the peak memory of jobs with many keys, known records or known files.
-`cores` prints the elapsed time of two jobs on one core and with `--two-cores`; it needs an idle machine.
+`cores` prints the elapsed time of some runs on one core and on two, alone and with four busy processes; it needs an idle machine.
 """
 
 import argparse
@@ -30,6 +30,20 @@ on Row(m) { rows.entry(m.key, 0) += 1 }
 """
 REPORT = 'on end { for key in rows.keys().sorted() { send "report", Total { key, rows: rows[key] } } }\n'
 SUMMARY = 'on end { send "report", Total { key: rows.len(), rows: sum(count for _, count in rows) } }\n'
+LONG_RUN = """message Row { key: int }
+message Line { key: int, rows: int }
+message Total { key: int, rows: int }
+state { rows: map<int, int> }
+timer idle(int)
+on Row(m) when m.key % 7 != 0 {
+    rows.entry(m.key, 0) += 1
+    assert m.key != 500
+    if m.key % 4 == 0 { set idle(m.key) in 5m }
+    if m.key % 3 == 0 { reply Line { key: m.key, rows: rows[m.key] } }
+}
+on timer idle(key) { rows[key] += 10 }
+on end { for key, count in rows { send "report", Total { key, rows: count } } }
+"""
 JOB = '[input.rows]\nfile = "in/*.csv"\nas = "Row"\n[output.Total]\nfile = "totals.csv"\n'
 
 
@@ -96,12 +110,24 @@ def history(parent: Path) -> Path:
     return folder
 
 
+def long_run(parent: Path) -> Path:
+    """Many batches, of which some end with an input that fails."""
+    folder = counter(parent, "", 'allow = ["failed"]\nstdout = "csv"\ntime-field = "at"\n')
+    (folder / "main.pasc").write_text(LONG_RUN)
+    start = datetime.datetime(2030, 1, 1, tzinfo=datetime.UTC)
+    lines = (f"{start + datetime.timedelta(seconds=row):%Y-%m-%dT%H:%M:%SZ},{row * 7919 % 1009}\n" for row in range(6000))
+    (folder / "in/1.csv").write_text("at,key\n" + "".join(lines))
+    return folder
+
+
 FAULT_JOBS = {
     "billing": (billing, []),
     "daily": (daily, []),
     "overlap": (overlap, []),
     "recount": (history, ["--", "--recount"]),
     "verify": (history, ["--", "history", "verify"]),
+    "long-on-one-core": (long_run, ["--", "--two-cores=false"]),
+    "long-on-two-cores": (long_run, ["--", "--two-cores"]),
 }
 
 
@@ -220,16 +246,30 @@ def cores(parent: Path) -> int:
     rows = 200_000
     counting = counter(parent / "counter", SUMMARY, "")
     write_keys(counting / "in/1.csv", range(rows))
-    for title, folder in [("counts keys", counting), ("sorts and bills usage", billing(parent, rows))]:
-        rounds = [(elapsed(folder), elapsed(folder, "--two-cores")) for _ in range(5)]
-        one, two = map(statistics.median, zip(*rounds, strict=True))
-        print(f"{title}, {rows:,} rows: {one:.2f} s on one core, {two:.2f} s on two, {two / one:.1f} times as long", flush=True)
+    first = ROOT / "docs/first"
+    runs = [
+        ("counts 200,000 different keys", counting, "{run}"),
+        ("the same from a pipe", counting, "cat in/1.csv | {run} --input rows=-"),
+        ("sorts and bills 200,000 rows", billing(parent, rows), "{run}"),
+        ("the README's counter", first, "{run} counter.pasc --trace trace.jsonl"),
+    ]
+    for others in (0, 4):
+        busy = [subprocess.Popen(["timeout", "300", "sh", "-c", "while :; do :; done"]) for _ in range(others)]
+        try:
+            for title, folder, line in runs:
+                lines = [line.format(run=f"{PASC} run --two-cores={two}") for two in ("false", "true")]
+                rounds = [[elapsed(folder, each) for each in lines] for _ in range(9)]
+                one, two = (1000 * statistics.median(times) for times in zip(*rounds, strict=True))
+                print(f"{title}, {others} busy: {one:,.0f} ms on one core, {two:,.0f} ms on two; ratio {two / one:.2f}", flush=True)
+        finally:
+            for process in busy:
+                process.terminate()
     return 0
 
 
-def elapsed(folder: Path, *options: str) -> float:
+def elapsed(folder: Path, line: str) -> float:
     start = time.monotonic()
-    pasc(folder, "run", *options)
+    subprocess.run(line, shell=True, cwd=folder, check=True, capture_output=True)
     return time.monotonic() - start
 
 
