@@ -16,6 +16,7 @@ use pasc_host::guard::{Damaged, agree};
 use pasc_host::sides::at_once;
 use pasc_traces::Problem;
 use pasc_vm::cores::has_second_core;
+use pasc_vm::extension::observer;
 use pasc_vm::process::{Half, Staged};
 use std::hint::black_box;
 use std::time::{Duration, Instant};
@@ -180,7 +181,10 @@ impl World<'_> {
     /// Runs a batch, and returns the action that has ended it.
     pub(super) fn run_batch(&mut self, pace: &mut Pace) -> Result<Action, Failed> {
         let before = self.schedule().counts.inputs;
-        let milestone = CODE_LOADED.into_iter().find(|count| *count > before);
+        // A batch from a pipe can last for any time.
+        let update = self.share.can_block().then(|| self.progress.next_update());
+        let milestones = CODE_LOADED.into_iter().chain(update.flatten());
+        let milestone = milestones.filter(|count| *count > before).min();
         let steps = milestone.map_or(pace.size, |count| pace.size.min(count - before));
         let earlier = self.results_taken();
         let [first, second] = &mut self.sides[..] else {
@@ -193,14 +197,17 @@ impl World<'_> {
             side,
         });
         let start = Instant::now();
-        let (ends, work) = if has_second_core() {
-            run_apart(&mut runners, &mut self.machines)
-        } else {
-            (
-                run_in_lockstep(&mut runners, &mut self.machines),
-                Duration::ZERO,
-            )
-        };
+        // An input that runs `debug` stops the batch, and shows its values when it runs again.
+        let ((ends, work), _) = observer::collect(|| {
+            if has_second_core() {
+                run_apart(&mut runners, &mut self.machines)
+            } else {
+                (
+                    run_in_lockstep(&mut runners, &mut self.machines),
+                    Duration::ZERO,
+                )
+            }
+        });
         let taken = self.results_taken();
         let short = ends.iter().find_map(shortage);
         if let Some(problem) = short.clone().filter(|_| taken[0] != taken[1]) {

@@ -55,10 +55,8 @@ use pasc_traces::Problem;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting};
-use pasc_vm::instructions::Instruction;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::{Failure, Handled};
-use pasc_vm::program::natives::Native;
 use side::Side;
 use std::sync::Arc;
 use std::time::Instant;
@@ -102,11 +100,6 @@ fn agreed<'a, T: PartialEq + Send>(
         _ => twice(name, |side| step(&mut sides[side])).map(|[first, _]| first),
     };
     result.map_err(|Boxed(failed)| *failed)
-}
-
-fn is_observed<T>((_, instruction): (T, Instruction)) -> bool {
-    matches!(instruction, Instruction::Native { which, .. }
-        if matches!(Native::from_number(which.0), Some(Native::Reach | Native::Show)))
 }
 
 /// Keeps the results of the sides small, because each input moves several of them.
@@ -163,18 +156,13 @@ impl<'a> World<'a> {
         watcher.end(self)
     }
 
-    /// A batch shows nobody its single inputs, so it does not suit `debug`, coverage or most watchers.
+    /// A batch shows nobody its single inputs, so it does not suit most watchers.
     fn can_batch(&self, role: Role) -> bool {
         let plan = self.schedule().plan;
         self.sides.len() == 2
             && !role.follows_inputs
             && plan.delivery != Delivery::Withhold
             && !plan.reports.state_changes
-            && !plan
-                .subjects
-                .iter()
-                .flat_map(|it| it.program.instructions())
-                .any(is_observed)
     }
 
     /// Only compares, so it is not worth a trip to the second core.

@@ -34,6 +34,10 @@ impl Share {
         }
     }
 
+    pub(super) fn can_block(&self) -> bool {
+        self.all_bytes.is_none()
+    }
+
     pub(super) fn percent(&self) -> Option<u64> {
         let percent = self
             .read_bytes
@@ -54,7 +58,7 @@ pub(super) struct Slot<'o> {
 
 impl<'o> Slot<'o> {
     pub(super) fn new(out: &'o Shared, side: usize, share: &Share) -> Slot<'o> {
-        let is_prompt = share.all_bytes.is_none();
+        let is_prompt = share.can_block();
         Slot {
             out,
             side,

@@ -78,6 +78,11 @@ impl Progress {
         }
     }
 
+    /// The count at which the line may change next. `None` if nobody sees it.
+    pub fn next_update(&self) -> Option<u64> {
+        is_terminal().then(|| (self.steps + 1).next_multiple_of(STEPS))
+    }
+
     fn show(&self, percent: Option<u64>) {
         self.advise();
         self.line.show(|seconds| {

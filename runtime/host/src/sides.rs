@@ -14,6 +14,28 @@ static ARE_APART: AtomicBool = AtomicBool::new(false);
 /// Whether both sides are inside [`at_once`].
 static ARE_AT_WORK: AtomicBool = AtomicBool::new(false);
 
+/// Whether a second core is worth trying. A container's quota counts too.
+pub fn has_room_for_second_core() -> bool {
+    std::thread::available_parallelism().is_ok_and(|count| count.get() > 1) && !is_memory_tight()
+}
+
+/// The second thread reserves a stack and a heap, which would be missing under a low `ulimit`.
+#[cfg(unix)]
+fn is_memory_tight() -> bool {
+    use nix::sys::resource::{Resource, getrlimit};
+    let least_bytes = [
+        (Resource::RLIMIT_AS, 1 << 30),
+        (Resource::RLIMIT_DATA, 1 << 28),
+    ];
+    let is_low = |(resource, least)| getrlimit(resource).is_ok_and(|(limit, _)| limit < least);
+    least_bytes.into_iter().any(is_low)
+}
+
+#[cfg(not(unix))]
+fn is_memory_tight() -> bool {
+    false
+}
+
 /// Gives each lane its own cores. From now on, [`on_second_core`] uses those of lane B too.
 pub fn use_two_cores_for_sides() -> Result<(), NoSecondCore> {
     share_out_cores()?;

@@ -28,7 +28,8 @@ const GUARDS: [&str; 4] = [
     "when not (m.key in totals)",
 ];
 
-const STATEMENTS: [&str; 16] = [
+const STATEMENTS: [&str; 17] = [
+    "if m.value > 90 { debug(count) }",
     "totals.entry(m.key, 0) += m.value",
     "totals.remove(m.key)",
     "sorted[m.value] = m.key",

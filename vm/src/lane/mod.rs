@@ -316,6 +316,7 @@ impl Lane {
         self.work.refuel(self.constants.limits.instructions);
         self.work.tally = 0;
         self.caught_limit = 0;
+        self.work.is_observed = false;
         self.start = mark(0, self.stamp());
         self.progress = self.start;
         self.trail = self.start;

@@ -161,7 +161,7 @@ impl Lane {
         } else if self.check_order(Stage::Run).is_err() || !has_no_handler(self) {
             return Err(Trap::Guard.into());
         }
-        if self.caught_limit != 0 {
+        if self.caught_limit != 0 || self.work.is_observed {
             return Err(UNUSUAL);
         }
         if !self.work.fuel.belongs_to(self.poison) && keeps(Check::Fuel) {

@@ -51,6 +51,8 @@ pub(crate) struct Work {
     /// Whether the program has each mark of `program/features.rs`.
     pub(crate) appends_in_attempts: bool,
     pub(crate) compares_prefixes: bool,
+    /// Whether the input has reported to a testing tool. Only a batch reads it.
+    pub(crate) is_observed: bool,
     pub(crate) instances: Instances,
     pub(crate) patterns: Patterns,
     pub(crate) zones: Zones,
@@ -80,6 +82,7 @@ impl Work {
             keeps_released_layout: false,
             appends_in_attempts: false,
             compares_prefixes: false,
+            is_observed: false,
             instances: Instances::default(),
             patterns: Patterns::default(),
             zones: Zones::default(),

@@ -65,6 +65,7 @@ fn copy_work(this: &mut Work, that: &Work) {
         appends_in_attempts: _,
         compares_prefixes: _,
         zones: _,
+        is_observed: _,
         local,
         delta,
         fuel,

@@ -148,6 +148,8 @@ impl Visit for Work {
             zones: _,
             instances: _,
             patterns: _,
+            // It only decides where a batch ends.
+            is_observed: _,
         } = self;
         local.visit(v);
         v.slice("attempts", attempts);

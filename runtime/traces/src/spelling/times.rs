@@ -155,9 +155,8 @@ impl Parts {
         };
         let clock = match rest {
             [] => None,
-            [b'T' | b' ', _, _, b':', _, _, b':', _, _, zone @ ..]
-                if matches!(zone, [] | [b'Z']) =>
-            {
+            [b'T' | b' ', _, _, b':', _, _, b':', _, _]
+            | [b'T' | b' ', _, _, b':', _, _, b':', _, _, b'Z'] => {
                 Some(civil::Time::new(two(11)?, two(14)?, two(17)?, 0).ok()?)
             }
             _ => return None,

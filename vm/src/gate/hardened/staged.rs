@@ -3,7 +3,7 @@
 //! On one core, each input runs in lockstep. On two, each lane runs the whole batch [by itself](Solo). The state does not change
 //! meanwhile, so both compare their reads as usual.
 //!
-//! An input that fails, is refused or catches a limit stops the batch. The lanes then drop their logs and run the earlier inputs again,
+//! An input that fails, is refused, catches a limit or reports to a testing tool stops the batch. The lanes then drop their logs and run the earlier inputs again,
 //! and the host handles that input as a single message.
 
 use super::two_cores::Solo;

@@ -6,6 +6,7 @@ use crate::extension::observer::{self, Shown};
 use crate::memory::{Memory, Role};
 
 pub(super) fn reach<R: Role>(memory: &mut Memory<'_, R>, [offset, ..]: Words) -> Result<u64, Stop> {
+    memory.work.is_observed = true;
     if is_first(memory) {
         observer::reach(offset as u32);
     }
@@ -21,6 +22,7 @@ pub(super) fn show<R: Role>(
         value: read(memory, value)?.into_vec(),
         process: read(memory, process)?.into_vec(),
     };
+    memory.work.is_observed = true;
     if is_first(memory) {
         observer::show(shown);
     }

@@ -5,6 +5,7 @@ use crate::project::may_be_trace;
 use crate::run::{StateForm, StatsForm};
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
+use pasc_host::sides::has_room_for_second_core;
 use pasc_job::file::{self, Changes, JobFile, with_settings_of_job};
 use pasc_job::job::Job;
 use pasc_job::options::printing::Format;
@@ -105,13 +106,11 @@ impl Request {
             || !args.flip.is_empty()
             || args.state == Some(StateForm::Changes)
             || options.recorded.check;
-        // A container's quota counts too.
-        let has_two = || std::thread::available_parallelism().is_ok_and(|count| count.get() > 1);
         let is_hardened = options.protection.mode != [ModeName::Plain];
         options
             .protection
             .two_cores
-            .unwrap_or_else(|| is_hardened && !follows_inputs && has_two())
+            .unwrap_or_else(|| is_hardened && !follows_inputs && has_room_for_second_core())
     }
 
     pub(super) fn of_file(args: RunArgs, path: &Path, changes: Changes) -> Result<Request, Failed> {
