@@ -112,7 +112,7 @@ def history(parent: Path) -> Path:
 
 def long_run(parent: Path) -> Path:
     """Many batches, of which some end with an input that fails."""
-    folder = counter(parent, "", 'allow = ["failed"]\nstdout = "csv"\ntime-field = "at"\n')
+    folder = counter(parent, "", 'allow = ["failed"]\nadvance = "5m"\nstdout = "csv"\ntime-field = "at"\n')
     (folder / "main.pasc").write_text(LONG_RUN)
     start = datetime.datetime(2030, 1, 1, tzinfo=datetime.UTC)
     lines = (f"{start + datetime.timedelta(seconds=row):%Y-%m-%dT%H:%M:%SZ},{row * 7919 % 1009}\n" for row in range(6000))
