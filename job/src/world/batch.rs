@@ -17,7 +17,7 @@ use pasc_host::sides::at_once;
 use pasc_traces::Problem;
 use pasc_vm::cores::has_second_core;
 use pasc_vm::extension::observer;
-use pasc_vm::process::{Half, Staged};
+use pasc_vm::process::{Failure, Half, Staged};
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
@@ -177,6 +177,17 @@ fn shortage(end: &End) -> Option<Box<Problem>> {
     }
 }
 
+/// `place` is the end of the batch, so the damage can be in any earlier input, or in its conversion.
+fn not_committed(place: &str, failure: &Failure) -> Failed {
+    match failure {
+        Failure::Error(_) => ended(place, failure),
+        _ => ended(
+            &format!("corruption detected at or before {place}"),
+            failure,
+        ),
+    }
+}
+
 impl World<'_> {
     /// Runs a batch, and returns the action that has ended it.
     pub(super) fn run_batch(&mut self, pace: &mut Pace) -> Result<Action, Failed> {
@@ -250,7 +261,8 @@ impl World<'_> {
             let counts =
                 [0, 1].map(|side| taken[side][process].wrapping_sub(earlier[side][process]));
             let committed = machine.vm.commit_staged(counts);
-            committed.map_err(|failure| ended(&self.sides[0].schedule.place(), &failure))?;
+            committed
+                .map_err(|failure| not_committed(&self.sides[0].schedule.place(), &failure))?;
         }
         Ok(())
     }

@@ -97,7 +97,7 @@ impl<'a> World<'a> {
             self.show_notes(code);
         }
         self.report_results();
-        if !is_quiet && self.role.shows_counts {
+        if !is_quiet && self.role.shows_counts && !self.is_abandoned {
             say(self.summary() + &watcher.summary());
         }
         code

@@ -32,6 +32,7 @@ fn assert_next_record_traps(mut child: Child) {
     let ran = Ran::of(child.wait_with_output().unwrap());
     assert_eq!((ran.code, &*ran.out), (4, ""), "{}", ran.err);
     assert_has(&ran.err, "corruption detected");
+    assert!(!ran.err.contains("sent 2"), "{}", ran.err);
 }
 
 #[test]

@@ -86,7 +86,8 @@ pub(crate) trait Subject {
     fn end(&mut self) -> End;
 }
 
-pub(crate) struct Host<M: Mode> {
+/// `HAS_BATCHES` is no field, because a fault in that would start a different campaign.
+pub(crate) struct Host<M: Mode, const HAS_BATCHES: bool> {
     process: Process<M>,
     /// What the machine gives, until it is in the two buffers below.
     batch: Batch,
@@ -103,17 +104,16 @@ pub(crate) struct Host<M: Mode> {
     released: u64,
     with_state: bool,
     repairs: bool,
-    pub(crate) has_batches: bool,
 }
 
-impl<M: Mode> Host<M> {
+impl<M: Mode, const HAS_BATCHES: bool> Host<M, HAS_BATCHES> {
     /// Starts a process, which is recovered with the `later` program. The error is a sentence.
     pub(crate) fn start(
         program: &Program,
         later: &Program,
         options: Options,
         with_state: bool,
-    ) -> Result<Host<M>, String> {
+    ) -> Result<Self, String> {
         let process = Process::<M>::start(program, &options).map_err(|error| error.to_string())?;
         Ok(Host {
             released: process.epoch(),
@@ -127,7 +127,6 @@ impl<M: Mode> Host<M> {
             records: Vec::new(),
             with_state,
             repairs: false,
-            has_batches: false,
         })
     }
 
@@ -151,7 +150,7 @@ impl<M: Mode> Host<M> {
             frame: &input.frame,
             crc: input.crc,
         };
-        let whole = if self.has_batches {
+        let whole = if HAS_BATCHES {
             self.handle_doubled(&input)
         } else {
             self.process.handle_batch([input], &mut self.batch)
@@ -166,7 +165,7 @@ impl<M: Mode> Host<M> {
                 }
                 process::End::Failed(error) => Kind::Error {
                     text: error.to_string().into_bytes(),
-                    ordinal: input.ordinal << u32::from(self.has_batches),
+                    ordinal: input.ordinal << u32::from(HAS_BATCHES),
                     checksum: self.process.error_checksum(),
                 },
             },
@@ -241,7 +240,7 @@ impl<M: Mode> Host<M> {
     }
 }
 
-impl<M: Mode> Subject for Host<M> {
+impl<M: Mode, const HAS_BATCHES: bool> Subject for Host<M, HAS_BATCHES> {
     fn prepare(&mut self) {
         // `handle` has done this too, unless a fault kept it from doing so.
         self.batch.clear();

@@ -191,10 +191,20 @@ fn options(given: &Given) -> Result<Options, String> {
 
 /// The machine in a mode. The error is a sentence.
 fn subject<M: Mode + 'static>(given: &Given) -> Result<Box<dyn Subject>, String> {
+    if given.batches {
+        host::<M, true>(given)
+    } else {
+        host::<M, false>(given)
+    }
+}
+
+fn host<M: Mode + 'static, const HAS_BATCHES: bool>(
+    given: &Given,
+) -> Result<Box<dyn Subject>, String> {
     let with_state = given.mode == ModeName::Plain;
     let later = given.upgrade.as_ref().unwrap_or(&given.program);
-    let mut host = Host::<M>::start(&given.program, later, options(given)?, with_state)?;
-    host.has_batches = given.batches;
+    let options = options(given)?;
+    let mut host = Host::<M, HAS_BATCHES>::start(&given.program, later, options, with_state)?;
     if given.repairs {
         host.enable_repair();
     }
