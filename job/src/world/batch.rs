@@ -192,7 +192,7 @@ impl World<'_> {
     /// Runs a batch, and returns the action that has ended it.
     pub(super) fn run_batch(&mut self, pace: &mut Pace) -> Result<Action, Failed> {
         let before = self.schedule().counts.inputs;
-        // A batch from a pipe can last for any time.
+        // A batch from a pipe can take arbitrarily long.
         let update = self.share.can_block().then(|| self.progress.next_update());
         let milestones = CODE_LOADED.into_iter().chain(update.flatten());
         let milestone = milestones.filter(|count| *count > before).min();

@@ -23,7 +23,7 @@ pub trait Source: Read + Send {
         None
     }
 
-    /// Gives the next bytes without consuming them. `None` if this source cannot do that.
+    /// Returns the next bytes without consuming them. `None` if this source cannot do that.
     fn peek(&mut self, _buffer: &mut [u8]) -> Option<io::Result<usize>> {
         None
     }

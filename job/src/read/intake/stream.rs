@@ -97,7 +97,7 @@ impl Intake {
         let [first, second] = &mut self.copies;
         match peeked {
             Some(Ok(peeked @ 1..)) => {
-                // A read may give less than the peek did.
+                // A read may return fewer bytes than the peek did.
                 let (mut count, wanted) = (0, peeked.min(PIECE_BYTES));
                 while count < wanted {
                     match self.source.read(&mut first.buffer[count..wanted]) {

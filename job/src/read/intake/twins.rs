@@ -11,7 +11,7 @@ use std::time::SystemTime;
 
 struct Twin {
     file: File,
-    /// Where it has started, where it is, and the CRC of the bytes in between.
+    /// The start offset, the current offset, and the CRC of the bytes in between.
     start: u64,
     offset: u64,
     crc: Hasher,

@@ -123,7 +123,7 @@ impl<D: Dispatcher> HardenedGate<D> {
         Ok(())
     }
 
-    /// Drops the logs, and runs the inputs before the one that has stopped again. They must have the same results.
+    /// Drops the logs, and reruns the inputs before the one that stopped. They must give the same results.
     #[cold]
     fn repeat_ended(&mut self) -> Result<(), Stop> {
         let earlier = self.lanes.each_mut().map(|lane| {
