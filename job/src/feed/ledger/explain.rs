@@ -64,6 +64,12 @@ impl Ledger<'_> {
     pub(crate) fn overlap(&self, identity: &Identity, places: [Earlier; 2], record: &str) -> Doubt {
         let [earlier, own] = places.map(|it| self.place(it));
         let mut text = phrase!("{own}: this record has already counted, from {earlier}{record}");
+        if self.files[places[0].file as usize].is_retracted {
+            let option = self.count_option(places[1].file as usize);
+            text += Phrase::from(format!(
+                "\n   = if that file had this file's records by mistake, add {option} once"
+            ));
+        }
         text += self.on_sources(identity, places).unwrap_or_else(|| phrase!(
             "\n   = if the files overlap, {} leaves out the known records; if a column identifies them, {} also notices a change\
              \n   = if equal records are separate, such as two equal purchases, set {}",

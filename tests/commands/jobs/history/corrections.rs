@@ -96,6 +96,21 @@ fn a_removed_record_stays_known() {
 }
 
 #[test]
+fn an_export_that_was_saved_under_a_wrong_name_can_count_under_its_own() {
+    let desk = Desk::job("history_misnamed", SUMS, &format!("{BOOKS}{OUTPUTS}"));
+    desk.make_folder("in");
+    desk.pay("in/1.csv", "ann,200\nann,400");
+    desk.must("run --new-state");
+    desk.pay("in/1.csv", "ann,1");
+    desk.must("run --recount");
+    desk.pay("in/2.csv", "ann,200\nann,400\nann,8");
+    desk.changes_nothing("run", 1, &["by mistake, add `--count in/2.csv` once"]);
+    desk.must("run --count in/2.csv");
+    assert_has(&desk.text("totals.csv"), "ann,609.00");
+    desk.must("history verify");
+}
+
+#[test]
 fn a_record_with_a_known_key_is_corrected_in_its_first_file() {
     for corrected in ["ann,1\nbob,4", "ann,1"] {
         let desk = Desk::job(
