@@ -3,6 +3,7 @@
 //! A waiting thread spins briefly, because waking a sleeping one takes longer than many messages, and then sleeps.
 
 use pasc_vm::cores::{SecondCore, has_second_core, on_each, set_second_core};
+use std::hint::black_box;
 use std::io;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::sync::atomic::{AtomicBool, AtomicPtr, Ordering};
@@ -13,6 +14,8 @@ use std::time::{Duration, Instant};
 /// How long the second thread spins for more work, and how long the first spins for it to finish. A node's cores meet for each message.
 const NODE_SPINS: [Duration; 2] = [Duration::from_micros(100), Duration::from_millis(1)];
 const RUN_SPINS: [Duration; 2] = [Duration::from_micros(30); 2];
+/// After a fault, a sleeping thread can miss its wake-up.
+const LONGEST_SLEEP: Duration = Duration::from_millis(200);
 /// A side of a run may move among this many cores, so that many runs at once do not crowd on a few.
 const CORES_PER_SIDE: usize = 8;
 /// The second thread compiles and runs what the main thread does.
@@ -170,13 +173,14 @@ fn wait_until(spin: Duration, is_done: impl Fn() -> bool) {
     let mut start = None;
     loop {
         for _ in 0..64 {
-            if is_done() {
+            // Loading the condition anew keeps a flipped register from making the wait endless.
+            if black_box(&is_done)() {
                 return;
             }
             std::hint::spin_loop();
         }
         if start.get_or_insert_with(Instant::now).elapsed() > spin {
-            thread::park();
+            thread::park_timeout(LONGEST_SLEEP);
         }
     }
 }

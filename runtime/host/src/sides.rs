@@ -60,10 +60,16 @@ fn hand_over<T: Send>(work: impl FnOnce() -> T + Send) -> T {
 
 /// Lets both sides work at the same time. The thread must have a second core.
 pub fn at_once<A, B: Send>(first: impl FnOnce() -> A, second: impl FnOnce() -> B + Send) -> (A, B) {
+    /// Also a side that panics must not leave the other one waiting.
+    struct Leave;
+    impl Drop for Leave {
+        fn drop(&mut self) {
+            ARE_AT_WORK.store(false, Ordering::SeqCst);
+        }
+    }
     fn then_leave<T>(work: impl FnOnce() -> T) -> T {
-        let result = work();
-        ARE_AT_WORK.store(false, Ordering::SeqCst);
-        result
+        let _leave = Leave;
+        work()
     }
     ARE_AT_WORK.store(true, Ordering::SeqCst);
     on_each(|| then_leave(first), || then_leave(second))
