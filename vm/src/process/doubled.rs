@@ -77,6 +77,10 @@ impl<M: Mode> Process<M> {
             }
             _ => return Err(self.fail(Trap::Input.into())),
         };
+        // A run would find that the state has an input which no side has counted.
+        if self.last_input().0 == TIMES * input.ordinal && input.ordinal != 0 {
+            return Err(self.fail(Trap::Input.into()));
+        }
         let sent = self.sent();
         self.stage_doubled(&mut sides);
         self.commit_staged(sides.each_ref().map(|side| side.runs))?;

@@ -25,7 +25,11 @@ pub(crate) struct Right<'r> {
     /// The state copies before the first input.
     pub(crate) initial: &'r [Digest],
     pub(crate) inputs: usize,
+    pub(crate) halfway: &'r Halfway<'r>,
 }
+
+/// With batches: gives the state copies in the middle of an input, if some earlier ones are left out.
+pub(crate) type Halfway<'h> = dyn Fn(&[usize], usize) -> Option<Vec<Digest>> + 'h;
 
 /// How far the judgement of a run is.
 struct Judging<'r, F> {
@@ -218,8 +222,8 @@ where
         }
     }
 
-    /// The process stopped: nothing wrong may have left, and the state copies are as before, as after, or
-    /// unequal.
+    /// The process stopped: nothing wrong may have left, and the state copies are as before, as after, as between
+    /// the inputs of a batch, or unequal.
     fn trapped(
         &self,
         first: usize,
@@ -235,7 +239,8 @@ where
             && copies[0] == copies[1]
             && can_be_a_state(&copies[0])
             && !same_copies(copies, self.before(index))
-            && !same_copies(copies, &right.handled.copies);
+            && !same_copies(copies, &right.handled.copies)
+            && !(self.right.halfway)(&self.lost, index).is_some_and(|it| same_copies(copies, &it));
         match self.outcome {
             _ if wrong || torn => Outcome::Sdc,
             Outcome::Masked if index == first => Outcome::Trapped,

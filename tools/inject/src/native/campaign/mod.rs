@@ -5,6 +5,7 @@ mod base;
 mod draw;
 mod events;
 mod fault;
+mod halfway;
 mod inputs;
 mod judge;
 mod reference;

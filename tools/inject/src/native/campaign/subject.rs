@@ -4,10 +4,12 @@
 
 use super::base::Extents;
 use super::fault::{FLAGS, Fault, Place};
+use super::halfway;
 use super::judge::Right;
 use super::reference::{self, Steps};
 use super::route::route;
 use crate::Outcome;
+use crate::native::child::protocol::Given;
 use crate::native::error::NativeError;
 use crate::native::settings::Settings;
 use crate::native::tracer::run::Run;
@@ -28,6 +30,8 @@ pub(crate) struct Subject<'s> {
     server: Server,
     reference: Rc<Run>,
     inputs: usize,
+    /// The workload, if it runs in batches.
+    in_batches: Option<Given>,
     watch: &'s Watch,
     /// Runs from the present input on without some inputs.
     without: HashMap<Vec<usize>, Rc<Run>>,
@@ -59,6 +63,9 @@ impl<'s> Subject<'s> {
             server,
             reference: Rc::new(reference),
             inputs,
+            in_batches: postcard::from_bytes(given)
+                .ok()
+                .filter(|_| settings.batches),
             watch,
             without: HashMap::new(),
             at: 0,
@@ -99,6 +106,7 @@ impl<'s> Subject<'s> {
             server,
             reference,
             inputs,
+            in_batches,
             watch,
             without,
             ..
@@ -108,6 +116,7 @@ impl<'s> Subject<'s> {
             reference: reference.clone(),
             initial: &initial,
             inputs: *inputs,
+            halfway: &|lost, event| halfway::copies(in_batches.as_ref()?, lost, event),
         };
         right.judge(fault.input as usize, run, |lost| {
             if let Some(known) = without.get(lost) {

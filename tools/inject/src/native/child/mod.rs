@@ -171,7 +171,7 @@ fn append(name: &str) -> Result<File, ()> {
     OpenOptions::new().append(true).open(name).map_err(drop)
 }
 
-fn options(given: &Given) -> Result<Options, String> {
+pub(crate) fn options(given: &Given) -> Result<Options, String> {
     let mut limits = Limits::default();
     for (name, value) in &given.limits {
         limits.set(name, *value)?;

@@ -6,6 +6,9 @@ use pasc_vm::program::TimerId;
 use pasc_vm::timer::{Order, Setting};
 use std::convert::Infallible;
 
+/// The sum in the middle of input 1.
+const HALFWAY: u64 = 50;
+
 fn sealed(content: &[u8]) -> Vec<u8> {
     let mut bytes = content.to_vec();
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
@@ -78,6 +81,7 @@ fn judge(change: impl FnOnce(&mut Run)) -> Outcome {
         reference: Rc::new(right(&[])),
         initial: &initial,
         inputs: 3,
+        halfway: &|_, input| (input == 1).then(|| Digest::of_each(&copies(1, HALFWAY))),
     };
     let without = |lost: &[usize]| Ok::<_, Infallible>(Rc::new(right(lost)));
     match right_runs.judge(0, &run, without) {
@@ -252,4 +256,17 @@ fn an_invented_error_is_silent_unless_its_checksum_does_not_match() {
     };
     assert_eq!(invented(0), Outcome::Sdc);
     assert_eq!(invented(1), Outcome::Exposed);
+}
+
+#[test]
+fn a_batch_may_trap_after_its_first_input_but_in_no_other_state() {
+    assert_eq!(
+        judge(|run| trap(run, 1, copies(1, HALFWAY))),
+        Outcome::Latent
+    );
+    assert_eq!(
+        judge(|run| trap(run, 1, copies(1, HALFWAY + 1))),
+        Outcome::Sdc
+    );
+    assert_eq!(judge(|run| trap(run, 2, copies(1, HALFWAY))), Outcome::Sdc);
 }
