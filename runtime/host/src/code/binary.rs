@@ -1,7 +1,9 @@
 //! Checks the file of this program, which may have been damaged on its disk or in the system's cache before it started.
 //!
 //! A package has its checksum at its end. Any other build records one at its first start, under the id that the linker has given it.
+//! That one leaves out the symbols, which are never loaded.
 
+use super::{FILE_SUMS, SUM_BYTES, mapped_bytes};
 use memmap2::MmapOptions;
 use pasc_traces::json::hex;
 use std::fs::{self, File};
@@ -39,7 +41,8 @@ pub(super) fn find_damage() -> io::Result<Option<String>> {
         return Ok(None);
     };
     // A link is made in one step, so it is never seen half written.
-    let found = PathBuf::from(format!("{:08x}", checksum(&file, length)?));
+    let sum = checksum(&file, mapped_bytes()?.min(length))?;
+    let found = PathBuf::from(format!("{sum:08x}"));
     match record.read_link() {
         Ok(known) if known != found => {
             let advice = format!(
@@ -89,10 +92,18 @@ fn record_of(file: &File, length: u64) -> io::Result<Option<PathBuf>> {
 )]
 fn checksum(file: &File, length: u64) -> io::Result<u32> {
     let mut hasher = crc32fast::Hasher::new();
+    let mut sums = vec![0];
     for start in (0..length).step_by(WINDOW_BYTES as usize) {
         let bytes = WINDOW_BYTES.min(length - start) as usize;
         // SAFETY: Linux lets nobody write to a file that is being executed.
-        hasher.update(&unsafe { MmapOptions::new().offset(start).len(bytes).map(file) }?);
+        let window = unsafe { MmapOptions::new().offset(start).len(bytes).map(file) }?;
+        let (pieces, rest) = window.as_chunks::<SUM_BYTES>();
+        for piece in pieces {
+            hasher.update(piece);
+            sums.push(hasher.clone().finalize());
+        }
+        hasher.update(rest);
     }
+    FILE_SUMS.get_or_init(|| sums);
     Ok(hasher.finalize())
 }

@@ -1,6 +1,6 @@
 //! Checks that the machine code and the constants of this process and its libraries do not change. Needs Linux's `/proc`.
 //!
-//! It remembers the CRC of each page when it first finds that page in memory. Reading the other pages would load them. A page that appears
+//! For this program's own pages, the check before the start has left CRCs. For any other, it takes one when it first finds the page in memory. Reading the other pages would load them. A page that appears
 //! later as a private copy must still match its file. The probes of tracers and debuggers come and go, so they are left out of the CRC.
 
 #[cfg(target_os = "linux")]
@@ -13,12 +13,17 @@ use probes::differs_only_by_probes;
 use std::fs::{self, File};
 use std::io::{self, Read, Seek, SeekFrom};
 use std::ops::Range;
+use std::sync::OnceLock;
 
 /// The bits of an entry of `/proc/self/pagemap` that say that the page is in memory or swapped out, and that it is not a private copy.
 const LOADED: u64 = 0b11 << 62;
 const SHARED: u64 = 1 << 61;
 
 const C_LIBRARY: [&str; 2] = ["/libc.so", "/ld-linux"];
+
+/// The CRC of each start of this program's file whose length is a multiple of [`SUM_BYTES`].
+static FILE_SUMS: OnceLock<Vec<u32>> = OnceLock::new();
+const SUM_BYTES: usize = 4096;
 
 /// Describes how the file of this program is damaged, if it is. Only Linux has this check.
 pub fn damage_before_start() -> io::Result<Option<String>> {
@@ -48,6 +53,8 @@ struct Mapping {
     stays_mapped: bool,
     /// One for each page.
     checksums: Vec<Option<u32>>,
+    /// If the checksums come from [`FILE_SUMS`], each continues the CRC of the bytes before its page.
+    seeds: Vec<u32>,
 }
 
 impl Pages {
@@ -56,7 +63,7 @@ impl Pages {
         let maps = fs::read("/proc/self/maps")?;
         let maps = String::from_utf8_lossy(&maps);
         let all: Vec<_> = maps.lines().filter_map(parse).collect();
-        let here = (Pages::open as *const ()).addr() as u64;
+        let here = own_address();
         let code_of = |path| {
             all.iter()
                 .filter(move |other| (other.0, other.1) == ("r-xp", path))
@@ -64,15 +71,23 @@ impl Pages {
         let fixed = all.iter().filter(|(mode, path, ..)| {
             matches!(*mode, "r-xp" | "r--p") && code_of(*path).next().is_some()
         });
-        let mappings = fixed.map(|(mode, path, offset, addresses)| Mapping {
-            path: (*path).to_owned(),
-            inode: inode(fs::metadata(path)),
-            offset: *offset,
-            addresses: addresses.clone(),
-            is_executable: *mode == "r-xp",
-            stays_mapped: code_of(*path).any(|(.., addresses)| addresses.contains(&here))
-                || C_LIBRARY.iter().any(|name| path.contains(name)),
-            checksums: vec![None; (addresses.end - addresses.start) as usize / page_bytes],
+        let mappings = fixed.map(|(mode, path, offset, addresses)| {
+            let is_own = code_of(*path).any(|(.., addresses)| addresses.contains(&here));
+            let mut mapping = Mapping {
+                path: (*path).to_owned(),
+                inode: inode(fs::metadata(path)),
+                offset: *offset,
+                addresses: addresses.clone(),
+                is_executable: *mode == "r-xp",
+                stays_mapped: is_own || C_LIBRARY.iter().any(|name| path.contains(name)),
+                checksums: vec![None; (addresses.end - addresses.start) as usize / page_bytes],
+                seeds: Vec::new(),
+            };
+            // The loader may have written to any other part.
+            if is_own && (mapping.is_executable || *offset == 0) {
+                mapping.adopt_file_sums(page_bytes);
+            }
+            mapping
         });
         Ok(Pages {
             memory: File::open("/proc/self/mem")?,
@@ -85,21 +100,25 @@ impl Pages {
 
     /// Describes the first page that has changed, if one has. It calls `beat` for each page.
     fn check(&mut self, beat: &dyn Fn()) -> io::Result<Option<String>> {
-        self.visit(&|_| {
-            beat();
-            true
-        })
+        self.visit(&|_| true, beat)
     }
 
     /// Like [`Pages::check`], for only the pages that have no checksum yet.
     fn add_new(&mut self) -> io::Result<Option<String>> {
-        self.visit(&|checksum| checksum.is_none())
+        self.visit(&|checksum| checksum.is_none(), &|| ())
     }
 
-    fn visit(&mut self, is_wanted: &dyn Fn(Option<u32>) -> bool) -> io::Result<Option<String>> {
+    fn visit(
+        &mut self,
+        is_wanted: &dyn Fn(Option<u32>) -> bool,
+        beat: &dyn Fn(),
+    ) -> io::Result<Option<String>> {
         let is_first_pass = std::mem::take(&mut self.is_first_pass);
         let mut page = vec![0; self.page_bytes];
         for mapping in &mut self.mappings {
+            if !mapping.checksums.iter().copied().any(is_wanted) {
+                continue;
+            }
             let first = mapping.addresses.start / self.page_bytes as u64;
             // The pages whose first checksum relies on their being shared with the file.
             let mut trusted = Vec::new();
@@ -110,8 +129,9 @@ impl Pages {
                 if entry & LOADED == 0 || !is_wanted(known) {
                     continue;
                 }
+                beat();
                 let start = (index * self.page_bytes) as u64;
-                let crc = mapping.checksum(&self.memory, start, &mut page)?;
+                let crc = mapping.checksum(&self.memory, index, &mut page)?;
                 if known == Some(crc)
                     || known.is_none()
                         && (entry & SHARED != 0 || is_first_pass && !mapping.is_executable)
@@ -127,7 +147,7 @@ impl Pages {
                     Some(original)
                         if mapping.is_executable && differs_only_by_probes(&page, original) =>
                     {
-                        crc32fast::hash(original)
+                        mapping.crc(index, original)
                     }
                     // Somebody may have put probes into this private copy, and the file cannot tell.
                     None if mapping.is_executable
@@ -136,11 +156,11 @@ impl Pages {
                     {
                         continue;
                     }
-                    _ => crc32fast::hash(&page),
+                    _ => mapping.crc(index, &page),
                 };
                 let expected = original
                     .filter(|_| !is_first_pass)
-                    .map_or(crc, |original| crc32fast::hash(&original));
+                    .map_or(crc, |original| mapping.crc(index, &original));
                 if *mapping.checksums[index].get_or_insert(expected) != crc {
                     return Ok(Some(format!(
                         "the machine code of {} has changed in memory, in the page at offset {:#x}",
@@ -156,22 +176,41 @@ impl Pages {
 }
 
 impl Mapping {
-    /// The CRC of the page that starts this far into the mapping.
+    fn adopt_file_sums(&mut self, page_bytes: usize) {
+        let all = FILE_SUMS.get().into_iter().flatten().copied();
+        let sums = all
+            .skip(self.offset as usize / SUM_BYTES)
+            .step_by(page_bytes / SUM_BYTES);
+        self.seeds = sums.take(self.checksums.len() + 1).collect();
+        for (checksum, sum) in self.checksums.iter_mut().zip(self.seeds.iter().skip(1)) {
+            *checksum = Some(*sum);
+        }
+    }
+
+    /// The checksum that the page with this index has with these bytes.
+    fn crc(&self, index: usize, page: &[u8]) -> u32 {
+        let seed = self.seeds.get(index).copied().unwrap_or(0);
+        let mut hasher = crc32fast::Hasher::new_with_initial(seed);
+        hasher.update(page);
+        hasher.finalize()
+    }
+
+    /// The checksum that the page with this index has now.
     #[allow(
         unsafe_code,
         reason = "reading through the kernel takes several times as long"
     )]
-    fn checksum(&self, memory: &File, start: u64, buffer: &mut [u8]) -> io::Result<u32> {
-        let address = self.addresses.start + start;
+    fn checksum(&self, memory: &File, index: usize, buffer: &mut [u8]) -> io::Result<u32> {
+        let address = self.addresses.start + (index * buffer.len()) as u64;
         if self.stays_mapped {
             let page = std::ptr::with_exposed_provenance(address as usize);
             // SAFETY: the page is read-only, and stays mapped while this code runs. The buffer has the size of one page.
-            return Ok(crc32fast::hash(unsafe {
+            return Ok(self.crc(index, unsafe {
                 std::slice::from_raw_parts(page, buffer.len())
             }));
         }
         at(memory, address)?.read_exact(buffer)?;
-        Ok(crc32fast::hash(buffer))
+        Ok(self.crc(index, buffer))
     }
 
     /// A probe may have arrived since the page map was read, and be part of a new checksum. The next check compares such a page with its file.
@@ -204,6 +243,24 @@ impl Mapping {
         page.resize(page_bytes, 0);
         Some(page)
     }
+}
+
+/// An address in this program's code.
+fn own_address() -> u64 {
+    (Pages::open as *const ()).addr() as u64
+}
+
+/// How much of this program's file is mapped, from its start.
+#[cfg(target_os = "linux")]
+fn mapped_bytes() -> io::Result<u64> {
+    let maps = fs::read("/proc/self/maps")?;
+    let maps = String::from_utf8_lossy(&maps);
+    let all = || maps.lines().filter_map(parse);
+    let own = all().find(|(.., addresses)| addresses.contains(&own_address()));
+    let (_, own_path, ..) = own.ok_or(io::ErrorKind::NotFound)?;
+    let parts = all().filter(|(_, path, ..)| *path == own_path);
+    let ends = parts.map(|(.., offset, addresses)| offset + addresses.end - addresses.start);
+    Ok(ends.max().unwrap_or(0))
 }
 
 fn at(mut file: &File, offset: u64) -> io::Result<&File> {
@@ -265,10 +322,9 @@ mod tests {
     #[test]
     fn a_probe_that_arrives_during_the_first_check_can_leave_again() -> io::Result<()> {
         let mut pages = Pages::open()?;
-        let here = (Pages::open as *const ()).addr() as u64;
         pages
             .mappings
-            .retain(|mapping| mapping.addresses.contains(&here));
+            .retain(|mapping| mapping.addresses.contains(&own_address()));
         // The last byte of the code is never executed. Reading it loads its page.
         let address = pages.mappings[0].addresses.end - 1;
         let memory = File::options()
