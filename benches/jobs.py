@@ -19,6 +19,7 @@ import subprocess
 import sys
 import tempfile
 import time
+from collections.abc import Iterable
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -120,6 +121,13 @@ def long_run(parent: Path) -> Path:
     return folder
 
 
+def many_keys(parent: Path) -> Path:
+    """The map grows in bulk, and the later rows find their keys again."""
+    folder = counter(parent, SUMMARY, "")
+    write_keys(folder / "in/1.csv", [*range(34_000), *range(0, 34_000, 3)])
+    return folder
+
+
 FAULT_JOBS = {
     "billing": (billing, []),
     "daily": (daily, []),
@@ -128,6 +136,7 @@ FAULT_JOBS = {
     "verify": (history, ["--", "history", "verify"]),
     "long-on-one-core": (long_run, ["--", "--two-cores=false"]),
     "long-on-two-cores": (long_run, ["--", "--two-cores"]),
+    "many-keys": (many_keys, ["--", "--two-cores=false"]),
 }
 
 
@@ -159,7 +168,7 @@ def counter(folder: Path, report: str, settings: str) -> Path:
     return folder
 
 
-def write_keys(file: Path, keys: range) -> None:
+def write_keys(file: Path, keys: Iterable[int]) -> None:
     with open(file, "w") as out:
         out.write("key\n")
         out.writelines(f"{key}\n" for key in keys)

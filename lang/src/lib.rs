@@ -79,6 +79,7 @@ pub fn check(source: &SourceFile) -> Result<Vec<Diagnostic>, Vec<Diagnostic>> {
     let build = Build {
         optimises: true,
         with_tests: true,
+        is_for_run: false,
     };
     let generated = codegen::generate(&module, &files, build)?;
     warnings.extend(files.shown(generated.warnings));
@@ -97,6 +98,8 @@ pub struct Options {
     /// instructions, calls and temporary memory.
     pub unoptimised: bool,
     pub tests: bool,
+    /// The program is for one run on files, so its large maps may pause a handler to grow.
+    pub is_for_run: bool,
     pub extras: Extras,
 }
 
@@ -145,6 +148,7 @@ pub fn compile_once(source: &SourceFile, optimises: bool) -> Result<Program, Vec
     let build = Build {
         optimises,
         with_tests: false,
+        is_for_run: false,
     };
     Ok(codegen::generate_unverified(&module, &files, build)?.program)
 }
@@ -159,6 +163,7 @@ fn compile_twice(
         let build = Build {
             optimises: !options.unoptimised,
             with_tests: options.tests,
+            is_for_run: options.is_for_run,
         };
         let generated = codegen::generate(&module, &files, build)?;
         Ok(Compiled {

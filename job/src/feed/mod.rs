@@ -60,6 +60,8 @@ pub struct Feed<'a> {
     given: Option<&'a [Record]>,
     /// The stage whose first time is still to be found. Earlier records run at that time, so that their timers do not start in 1970.
     look_ahead: Option<usize>,
+    /// Whether the last record has come straight from another system's file, has no time, and was not compared with others.
+    is_steady: bool,
     /// The time for a record that has none.
     clock: u64,
     /// For the records that a state remembers, and for those of repeated tables.
@@ -150,6 +152,7 @@ impl<'a> Feed<'a> {
             stages: VecDeque::new(),
             given: None,
             look_ahead: None,
+            is_steady: false,
             clock: 0,
             ledgers: [reading.known.as_ref(), None].map(|known| Ledger::new(reading, known)),
             repeated: Vec::new(),
@@ -194,6 +197,7 @@ impl<'a> Feed<'a> {
     /// Like [`Feed::step`], but it reuses a record.
     #[inline(always)]
     pub(crate) fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
+        self.is_steady = false;
         if let Some(stage) = self.look_ahead {
             return self.find_first_time(stage, record).map(|()| Step::Skipped);
         }
@@ -209,7 +213,9 @@ impl<'a> Feed<'a> {
             self.stages.pop_front();
             Step::Skipped
         } else {
-            self.read(0, record)?
+            let step = self.read(0, record)?;
+            self.is_steady = step != Step::Skipped && self.is_uniform();
+            step
         };
         if let Step::Record(..) = step
             && self.last.is_intact
@@ -221,6 +227,25 @@ impl<'a> Feed<'a> {
             }
         }
         Ok(step)
+    }
+
+    /// Whether the records of the present input differ only in their content and their line.
+    #[inline(always)]
+    fn is_uniform(&self) -> bool {
+        !self.source().has_times() && self.parser().is_some_and(|it| it.digester().is_none())
+    }
+
+    /// Reads a record for the first process, if it is just like the last one. If not, call [`Feed::step_into`] with the same record.
+    #[inline(always)]
+    pub(crate) fn read_steadily(&mut self, record: &mut Record) -> bool {
+        if self.is_steady
+            && let Some(Some(parser)) = self.parsers.get_mut(self.last.source as usize)
+            && parser.read_usual(record)
+        {
+            self.last.line = parser.position().1;
+            return true;
+        }
+        false
     }
 
     #[cold]

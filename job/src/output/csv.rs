@@ -6,6 +6,7 @@ use crate::formulas;
 use pasc_console::report::printable;
 use pasc_traces::json::{is_date, is_decimal};
 use pasc_traces::notation::words::{Word, any_word};
+use pasc_traces::numbers;
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option};
 use pasc_traces::records::members::Raw;
@@ -194,12 +195,23 @@ impl Rows {
         }
     }
 
+    #[inline(always)]
     fn cell(&mut self, pen: &mut Pen, plan: &mut Plan) -> Option<()> {
-        match &mut plan.form {
+        match &plan.form {
+            Form::Int => numbers::append_int(pen.input.int()?, pen.out),
+            Form::Decimal if pen.decimal(plan.places).is_some() => {}
             Form::Text => match pen.input.bytes()? {
                 text if is_ordinary(text) => pen.out.extend_from_slice(text),
                 text => self.push_text(str::from_utf8(text).ok()?, true, pen.out),
             },
+            _ => self.cell_with_parts(pen, plan)?,
+        }
+        Some(())
+    }
+
+    #[inline(never)]
+    fn cell_with_parts(&mut self, pen: &mut Pen, plan: &mut Plan) -> Option<()> {
+        match &mut plan.form {
             Form::Option(value) if pen.input.bool()? => self.cell(pen, value)?,
             Form::Option(_) => {}
             Form::Recurring(last) => match pen.recurring(plan.ty, &mut plan.forms, last)? {
@@ -282,7 +294,7 @@ fn is_special(byte: u8) -> bool {
 }
 
 /// Whether a text is ASCII, and certainly needs neither quotes nor a `'`.
-#[inline]
+#[inline(always)]
 fn is_ordinary(text: &[u8]) -> bool {
     let has_special = |word: Word| {
         let delimiters = word.equal_to(b',') | word.equal_to(b';') | word.equal_to(b'|');

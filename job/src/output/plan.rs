@@ -14,7 +14,7 @@ use pasc_vm::types::{Type, TypeId, TypeTable};
 
 pub(super) struct Plan {
     pub(super) ty: TypeId,
-    places: u32,
+    pub(super) places: u32,
     pub(super) form: Form,
     pub(super) forms: Forms,
 }
@@ -124,14 +124,7 @@ impl Pen<'_> {
     #[inline(never)]
     fn value_with_parts(&mut self, plan: &mut Plan) -> Option<()> {
         match &mut plan.form {
-            Form::Decimal => {
-                let mut input = self.input;
-                let [whole, fraction] = [input.int()?, input.int()?];
-                match write_decimal(whole, fraction, plan.places, self.out) {
-                    Some(()) => self.input = input,
-                    None => self.other(plan.ty, &mut plan.forms, plan.places)?,
-                }
-            }
+            Form::Decimal if self.decimal(plan.places).is_some() => {}
             Form::Recurring(last) => {
                 let json = self.recurring(plan.ty, &mut plan.forms, last)?;
                 self.out.extend_from_slice(json.as_bytes());
@@ -159,10 +152,19 @@ impl Pen<'_> {
                 }
                 self.out.push(b'}');
             }
-            Form::Int | Form::Text | Form::Other => {
+            Form::Int | Form::Text | Form::Decimal | Form::Other => {
                 self.other(plan.ty, &mut plan.forms, plan.places)?
             }
         }
+        Some(())
+    }
+
+    /// Takes nothing if the fields are no valid `Decimal`.
+    #[inline]
+    pub(super) fn decimal(&mut self, places: u32) -> Option<()> {
+        let mut input = self.input;
+        write_decimal(input.int()?, input.int()?, places, self.out)?;
+        self.input = input;
         Some(())
     }
 

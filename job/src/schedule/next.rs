@@ -42,7 +42,34 @@ impl Schedule<'_> {
     }
 
     /// Like [`Schedule::next_action`], but an input may lack its CRCs until [`Schedule::proposal`] is called.
+    #[inline(always)]
     pub(crate) fn next_unsealed(&mut self) -> Result<Action, Failed> {
+        if !(self.is_between_records() && self.feed.read_steadily(&mut self.next)) {
+            return self.next_of_any_kind();
+        }
+        // Such a record has no time, so no timer fires before it.
+        self.note_line();
+        self.counts.consequences = 0;
+        self.counts.records += 1;
+        (self.input.record).take_closed(&mut self.next, self.timeline.now);
+        self.propose_input()
+    }
+
+    /// Whether the last input was a record, and nothing has to happen before the next one.
+    #[inline(always)]
+    fn is_between_records(&self) -> bool {
+        let now = self.timeline.now;
+        self.input.is_record
+            && self.phase == Phase::After(now)
+            && !self.is_waiting
+            && self.feed.doubts.is_empty()
+            && self.queue.is_empty()
+            && self.plan.until.is_none()
+            && matches!(&self.members[..], [only] if only.timers.due(now).is_none())
+    }
+
+    #[inline(never)]
+    fn next_of_any_kind(&mut self) -> Result<Action, Failed> {
         if self.is_waiting {
             return Err(Damaged("the order of the inputs").into());
         }
@@ -198,8 +225,7 @@ impl Schedule<'_> {
     fn hold(&mut self, next: Option<usize>) -> Result<(), Failed> {
         self.counts.consequences = 0;
         if next.is_some() {
-            let line = self.feed.last.line;
-            self.shares_line = std::mem::replace(&mut self.last_line, line) == line;
+            self.note_line();
         }
         self.held = next;
         if self.holds_damage() {
@@ -211,6 +237,12 @@ impl Schedule<'_> {
             self.phase = Phase::Starting(0);
         }
         Ok(())
+    }
+
+    #[inline(always)]
+    fn note_line(&mut self) {
+        let line = self.feed.last.line;
+        self.shares_line = std::mem::replace(&mut self.last_line, line) == line;
     }
 
     fn holds_damage(&self) -> bool {

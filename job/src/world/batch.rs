@@ -6,6 +6,7 @@
 //! A batch ends when it is full, or before anything that the world has to deal with: a doubt, an input that fails, `on end`. So no result
 //! depends on where it ends.
 
+use super::foresight::Foresight;
 use super::side::Side;
 use super::{World, prompt};
 use crate::code_check;
@@ -17,7 +18,7 @@ use pasc_host::sides::at_once;
 use pasc_traces::Problem;
 use pasc_vm::cores::has_second_core;
 use pasc_vm::extension::observer;
-use pasc_vm::process::{Failure, Half, Staged};
+use pasc_vm::process::{Failure, Half, Prefetcher, Staged};
 use std::hint::black_box;
 use std::time::{Duration, Instant};
 
@@ -34,10 +35,11 @@ const SIZE_VARIABLE: &str = "PASC_BATCH_SIZE";
 /// The first inputs load most of the code that a run needs, so its checksums are taken after this many.
 pub(super) const CODE_LOADED: [u64; 3] = [2, 100, 10_000];
 
-/// Chooses the size of the next batch.
+/// What the batches so far mean for the next one.
 pub(super) struct Pace {
     size: u64,
     is_fixed: bool,
+    foresight: Option<Foresight>,
 }
 
 impl Pace {
@@ -54,6 +56,7 @@ impl Pace {
         let pace = Pace {
             size: fixed.unwrap_or(usual),
             is_fixed: fixed.is_some() || !has_second_core(),
+            foresight: None,
         };
         (pace.size > 0).then_some(pace)
     }
@@ -78,6 +81,7 @@ struct Runner<'r, 'a> {
     size: u64,
     /// The steps that are left. Those that lead to no input count too, so that the run stays responsive.
     steps: u64,
+    foresight: Option<Foresight>,
 }
 
 /// What has ended a side's batch. [`Action::Run`] stands for an input that has not run.
@@ -104,26 +108,36 @@ impl Runner<'_, '_> {
     }
 
     #[inline(always)]
-    fn take(&mut self, staged: Option<Staged>) -> Result<(), End> {
+    fn take(&mut self, staged: &Option<Staged>) -> Result<(), End> {
         let Some(Staged { handled, size }) = staged else {
             return Err(Ok(self.side.schedule.proposal()));
         };
-        if size >= self.size {
+        if *size >= self.size {
             self.steps = 0;
         }
-        let taken = self.side.take::<false>(Ok(&handled));
+        let taken = self.side.take::<false>(Ok(handled));
         if self.out.is_prompt {
             self.out.post(self.side);
         }
         taken.map_err(|failed| Err(failed.into()))
     }
 
+    #[inline(always)]
+    fn look_ahead(&mut self, prefetch: impl FnOnce(&mut Prefetcher, &[u8])) {
+        if let Some(foresight) = &mut self.foresight
+            && let Some(key) = foresight.later_key(self.side)
+        {
+            prefetch(&mut foresight.prefetcher, key);
+        }
+    }
+
     fn run_alone(&mut self, lanes: &mut [Half]) -> End {
         let end = loop {
             let step = self.next().and_then(|process| {
+                self.look_ahead(|prefetcher, key| lanes[0].prefetch(prefetcher, key));
                 let input = self.side.schedule.input.record.input();
                 let staged = lanes[process].stage(&input);
-                self.take(staged)
+                self.take(&staged)
             });
             if let Err(end) = step {
                 break end;
@@ -145,8 +159,9 @@ fn run_in_lockstep([first, second]: &mut [Runner; 2], machines: &mut Machines) -
             [Ok(left), Ok(right)] if left == right => left,
             steps => break ends(steps),
         };
+        first.look_ahead(|prefetcher, key| machines[0].vm.prefetch(prefetcher, key));
         let inputs = [&*first, &*second].map(|it| it.side.schedule.input.record.input());
-        let [left, right] = machines[process].vm.stage(inputs.each_ref());
+        let [left, right] = &machines[process].vm.stage(inputs.each_ref());
         match [first.take(left), black_box(&mut *second).take(right)] {
             [Ok(()), Ok(())] => {}
             steps => break ends(steps),
@@ -205,6 +220,7 @@ impl World<'_> {
             out: prompt::Slot::new(&self.out, index, &self.share),
             size: pace.size,
             steps,
+            foresight: pace.foresight,
             side,
         });
         let start = Instant::now();
@@ -219,6 +235,8 @@ impl World<'_> {
                 )
             }
         });
+        // Not every row has to look the key up.
+        pace.foresight = Foresight::after_batch(&self.sides[0], &self.machines).or(pace.foresight);
         let taken = self.results_taken();
         let short = ends.iter().find_map(shortage);
         if let Some(problem) = short.clone().filter(|_| taken[0] != taken[1]) {

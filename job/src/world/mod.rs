@@ -17,6 +17,7 @@
 //! copies a side's bytes must run in a batch, in [`agreed`] or in [`twice`].
 
 mod batch;
+mod foresight;
 mod losses;
 mod prompt;
 mod repeat;

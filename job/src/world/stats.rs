@@ -74,7 +74,7 @@ pub(super) fn changes(
     }
     let mut line = start(whose, several);
     line.push_str("\"input\": ");
-    numbers::push_int(input.cast_signed(), &mut line);
+    numbers::append_int(input.cast_signed(), &mut line);
     for (name, members) in sections {
         if name == "changes" || !members.is_empty() {
             line.extend([", \"", name, "\": {", &members.join(", "), "}"]);

@@ -6,9 +6,10 @@
 use std::collections::BTreeSet;
 
 use pasc_vm::Program;
+use pasc_vm::natives::Native;
 use pasc_vm::program::features::Feature;
 use pasc_vm::program::instructions::Opcode;
-use pasc_vm::program::{MessageSchema, Region};
+use pasc_vm::program::{HandlerKind, MessageSchema, Region};
 use pasc_vm::types::{Type, TypeId};
 use pasc_vm::verify::{Fault, verify};
 
@@ -26,6 +27,7 @@ use crate::typed::Module;
 pub(crate) struct Build {
     pub(crate) optimises: bool,
     pub(crate) with_tests: bool,
+    pub(crate) is_for_run: bool,
 }
 
 pub(crate) struct Generated {
@@ -93,6 +95,9 @@ fn generate_except(
     if gains_from_prefixes(&program) {
         program.enable(Feature::ComparesPrefixes);
     }
+    if build.is_for_run && can_grow_in_bulk(&program) {
+        program.enable(Feature::GrowsInBulk);
+    }
     let hidden = module.probe_messages.iter().filter(|_| build.with_tests);
     program
         .messages
@@ -149,4 +154,17 @@ fn gains_from_prefixes(program: &Program) -> bool {
     let mut all = (0..types.len() as u32).filter_map(|id| types.get(TypeId(id)));
     opcodes.any(|opcode| matches!(opcode, Opcode::ListSort | Opcode::ListArrange))
         || all.any(|ty| matches!(ty, Type::OrderedMap { key, .. } | Type::OrderedSet { element: key } if types.is_in_place(*key)))
+}
+
+/// Whether it has a hashed collection, and cannot tell how that grows. The mark makes it another version, which `on upgrade` would notice.
+fn can_grow_in_bulk(program: &Program) -> bool {
+    let types = &program.types;
+    let mut all = (0..types.len() as u32).filter_map(|id| types.get(TypeId(id)));
+    let mut opcodes = program.instructions().map(|(_, it)| it.opcode());
+    let mut kinds = program.handlers.iter().map(|handler| handler.kind);
+    all.any(|ty| matches!(ty, Type::Map { .. } | Type::Set { .. }))
+        && !opcodes.any(|opcode| opcode == Opcode::MapSample)
+        && !kinds.any(|kind| kind == HandlerKind::Upgrade)
+        && !program.calls(Native::StateBytes)
+        && !program.calls(Native::Remaining)
 }

@@ -8,7 +8,7 @@ use pasc_vm::memory::reclaim::{Reclaim, Usage};
 use pasc_vm::mirror::{Difference, Mirror};
 use pasc_vm::process::{
     Batch, Damage, Described, End, Failure, Finding, Half, Handled, Input, Location, Mode, Options,
-    Outputs, Owner, Process, Receipt, Staged, Statistics,
+    Outputs, Owner, Prefetcher, Process, Receipt, Staged, Statistics,
 };
 use pasc_vm::program::HandlerId;
 use pasc_vm::record::stream::{Head, Image, Tail};
@@ -58,6 +58,8 @@ forward! {
     fn check_invariants(self: &mut Self, invariants: &[HandlerId]) -> Result<Vec<Finding>, Failure>;
     fn stage(self: &mut Self, inputs: [&Input; 2]) -> [Option<Staged<'_>>; 2];
     fn halves(self: &mut Self) -> Option<[Half<'_>; 2]>;
+    fn prefetcher(self: &Self) -> Option<(Prefetcher, Vec<u8>)>;
+    fn prefetch(self: &Self, prefetcher: &mut Prefetcher, key: &[u8]);
     fn commit_staged(self: &mut Self, counts: [u64; 2]) -> Result<(), Failure>;
     fn spoil(self: &mut Self);
     fn set_limits(self: &mut Self, limits: &Limits);

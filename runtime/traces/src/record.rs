@@ -46,7 +46,15 @@ impl Record {
         header: &Header,
         body: &[u8],
     ) -> Result<(), String> {
-        frame::build_unsealed(header, body, &mut self.frame)?;
+        frame::open(header, &mut self.frame)?;
+        self.frame.extend_from_slice(body);
+        Ok(self.close(ordinal, time, header.number)?)
+    }
+
+    /// Makes this the record of its frame, which was [opened](frame::open) and has got its body.
+    #[inline(always)]
+    pub fn close(&mut self, ordinal: u64, time: u64, number: u64) -> Result<(), &'static str> {
+        frame::close(&mut self.frame, number)?;
         self.ordinal = ordinal;
         self.time = time;
         self.is_unsealed = true;
@@ -62,6 +70,13 @@ impl Record {
         }
     }
 
+    /// Takes a record that was just [closed](Record::close), and gives it a buffer in return. Swapping whole records would stall the processor.
+    #[inline(always)]
+    pub fn take_closed(&mut self, other: &mut Record, time: u64) {
+        std::mem::swap(&mut self.frame, &mut other.frame);
+        (self.ordinal, self.time, self.is_unsealed) = (other.ordinal, time, true);
+    }
+
     /// The record must be intact.
     #[inline]
     pub fn set_time(&mut self, time: u64) {
@@ -71,7 +86,7 @@ impl Record {
     }
 
     /// The CRC that an intact record carries.
-    #[inline]
+    #[inline(never)]
     pub fn matching_crc(&self) -> u32 {
         Input::new(self.ordinal, self.time, &self.frame).crc
     }
@@ -99,7 +114,7 @@ impl Record {
         self
     }
 
-    #[inline]
+    #[inline(always)]
     pub fn renumber(&mut self, ordinal: u64) {
         if self.is_unsealed {
             self.ordinal = ordinal;
@@ -119,6 +134,7 @@ impl Record {
     }
 
     /// The record as the machine takes it; whether it is intact is for the machine to find out.
+    #[inline]
     pub fn input(&self) -> Input<'_> {
         Input {
             ordinal: self.ordinal,

@@ -115,9 +115,13 @@ fn compare(seeds: std::ops::Range<u64>) {
         desk.write("rows.csv", rows(random));
         desk.must("build main.pasc");
         let file = random.pick(&["rows.csv", "-"]);
-        let mut line = format!(
-            "run main.pascb --trace {file} --as Row --time-field at --seed 1 --state --stats=json"
-        );
+        // Rows without a time take a quicker way through the schedule.
+        let times = match seed % 4 {
+            3 => "--allow no-time --allow pending-timer",
+            _ => "--time-field at",
+        };
+        let mut line =
+            format!("run main.pascb --trace {file} --as Row {times} --seed 1 --state --stats=json");
         let allowances = ["", OPTIONS[0], OPTIONS[0], OPTIONS[1]];
         line += &format!(" {}", random.pick(&allowances));
         for option in OPTIONS[2..].iter().filter(|_| random.below(3) == 0) {
@@ -145,4 +149,28 @@ fn a_few_programs_give_the_same_in_batches_of_any_size() {
 #[ignore = "second tier: slow"]
 fn many_programs_give_the_same_in_batches_of_any_size() {
     compare(8..if is_full() { 2000 } else { 150 });
+}
+
+/// A program that is compiled for a run grows its large maps in bulk, and a built one does not.
+#[test]
+fn large_maps_give_the_same_from_source_and_from_a_built_program() {
+    const PROGRAM: &str = r#"message Row { key: text, value: int }
+state { keys: set<text>, values: set<int> }
+on Row(m) { if not keys.insert(m.key) or not values.insert(m.value) { reply m } }
+"#;
+    let desk = Desk::new("batches_large", PROGRAM);
+    let rows = (0..36_000).map(|row| format!("{},key {}\n", row % 35_000, row % 35_500));
+    desk.write(
+        "large.csv",
+        "value,key\n".to_owned() + &String::from_iter(rows),
+    );
+    desk.write("rows.csv", "");
+    desk.must("build main.pasc");
+    let repeated = (35_000..36_000).map(|row| format!("key {},{}\n", row % 35_500, row % 35_000));
+    let expected = "key,value\n".to_owned() + &String::from_iter(repeated);
+    for (program, size) in [("main.pasc", 0), ("main.pasc", 64), ("main.pascb", 64)] {
+        let line = format!("run {program} --trace large.csv --as Row --output csv");
+        let (code, out, err) = run(&desk, &line, size);
+        assert!(code == 0 && out == expected, "{line}, size {size}: {err}");
+    }
 }

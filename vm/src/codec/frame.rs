@@ -203,25 +203,27 @@ pub(crate) fn write_length(out: &mut [u8], start: usize) {
 
 /// A whole frame with these parts. The error is a phrase for people.
 pub fn build(header: &Header, body: &[u8]) -> Result<Vec<u8>, String> {
-    let mut frame = Vec::new();
-    build_unsealed(header, body, &mut frame)?;
+    let mut frame =
+        Vec::with_capacity(HEADER_BYTES + 2 * MAX_ADDRESS_BYTES + body.len() + CRC_BYTES);
+    open(header, &mut frame)?;
+    frame.extend_from_slice(body);
+    close(&mut frame, header.number)?;
     seal(&mut frame);
     Ok(frame)
 }
 
-/// Like [`build`], but it replaces the content of a buffer, and leaves the CRC to [`seal`].
+/// Replaces the content of a buffer with the start of a frame. The caller appends the body, and then calls [`close`].
 #[inline]
-pub fn build_unsealed(header: &Header, body: &[u8], out: &mut Vec<u8>) -> Result<(), String> {
+pub fn open(header: &Header, out: &mut Vec<u8>) -> Result<(), String> {
     let lengths = [header.sender.len(), header.destination.len()];
-    if lengths
-        .iter()
-        .any(|length| !(1..=MAX_ADDRESS_BYTES).contains(length))
-        || body.len() > MAX_BODY_BYTES
+    let mut addresses = ["sender", "destination"].into_iter().zip(lengths);
+    if let Some((name, _)) = addresses.find(|(_, length)| !(1..=MAX_ADDRESS_BYTES).contains(length))
     {
-        return Err(flaw(lengths));
+        return Err(format!(
+            "the {name}'s address must have 1 to {MAX_ADDRESS_BYTES} bytes"
+        ));
     }
     out.clear();
-    out.reserve(HEADER_BYTES + 2 * MAX_ADDRESS_BYTES + body.len() + CRC_BYTES);
     write_header(
         [header.fingerprint, header.incarnation, header.number],
         lengths,
@@ -229,19 +231,21 @@ pub fn build_unsealed(header: &Header, body: &[u8], out: &mut Vec<u8>) -> Result
     );
     out.extend_from_slice(header.sender);
     out.extend_from_slice(header.destination);
-    out.extend_from_slice(body);
-    write_length(out, 0);
-    out.extend_from_slice(&[0; CRC_BYTES]);
     Ok(())
 }
 
-#[cold]
-fn flaw(address_lengths: [usize; 2]) -> String {
-    let mut addresses = ["sender", "destination"].into_iter().zip(address_lengths);
-    match addresses.find(|(_, length)| !(1..=MAX_ADDRESS_BYTES).contains(length)) {
-        Some((name, _)) => format!("the {name}'s address must have 1 to {MAX_ADDRESS_BYTES} bytes"),
-        None => "a body has at most 2^30 bytes".to_owned(),
+/// Gives an [open] frame its number and its length, and leaves the CRC to [`seal`].
+#[inline(always)]
+pub fn close(frame: &mut Vec<u8>, number: u64) -> Result<(), &'static str> {
+    let header = &mut frame[..HEADER_BYTES];
+    header[24..32].copy_from_slice(&number.to_le_bytes());
+    let start = HEADER_BYTES + usize::from(header[32]) + usize::from(header[33]);
+    if frame.len() > start + MAX_BODY_BYTES {
+        return Err("a body has at most 2^30 bytes");
     }
+    write_length(frame, 0);
+    frame.extend_from_slice(&[0; CRC_BYTES]);
+    Ok(())
 }
 
 /// Gives a frame the CRC of its other bytes.
@@ -253,17 +257,20 @@ pub fn seal(frame: &mut [u8]) {
 
 /// The length of the frame, or timer order, that starts with these bytes, as its header says; `None` if there are too
 /// few bytes to tell, or the length cannot be.
+#[inline]
 pub fn length(bytes: &[u8]) -> Option<usize> {
     let length = u32_at(bytes.get(..8)?, 4) as usize;
     (length >= HEADER_BYTES + CRC_BYTES).then_some(length)
 }
 
+#[inline]
 fn u32_at(bytes: &[u8], at: usize) -> u32 {
     let mut word = [0; 4];
     word.copy_from_slice(&bytes[at..at + 4]);
     u32::from_le_bytes(word)
 }
 
+#[inline]
 fn u64_at(bytes: &[u8], at: usize) -> u64 {
     let mut word = [0; 8];
     word.copy_from_slice(&bytes[at..at + 8]);

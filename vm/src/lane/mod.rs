@@ -12,6 +12,8 @@ pub(crate) mod outbox;
 pub(crate) mod progress;
 mod receive;
 pub(crate) mod staged;
+#[cfg(pasc_threaded)]
+mod usual_frame;
 
 use crate::base::barrier::black_box;
 use crate::base::error::{Cause, ErrorPlace, Stop};
@@ -189,6 +191,7 @@ impl Lane {
         work.keeps_released_layout = program.keeps_released_layout();
         work.appends_in_attempts = program.has(Feature::AppendsInAttempts);
         work.compares_prefixes = program.has(Feature::ComparesPrefixes);
+        work.grows_in_bulk = program.has(Feature::GrowsInBulk);
         let constants = Constants::new(&options, program, own_address);
         if !black_box(&options).is_as_sealed() || !black_box(&constants.program).is_intact() {
             return Err(damaged);
@@ -413,6 +416,7 @@ impl Lane {
     }
 
     /// Logs what the machine itself remembers of a handled message.
+    #[inline(always)]
     pub(crate) fn note_message<R: Role>(
         &mut self,
         own: &StateCopy,
@@ -423,21 +427,30 @@ impl Lane {
         }
         touch(&self.ordinal);
         touch(&self.work.time);
-        let (ordinal, time, sent) = (self.ordinal, self.work.time, self.outbox.len() as u64);
-        self.outputs = sent as usize;
-        let memory = self.memory::<R>(own, other);
-        const { assert!(TIME == ORDINAL + 1 && SENT == ORDINAL + 2) };
-        let written = match sent {
-            0 => memory.write_words(ORDINAL, &[ordinal, time]),
-            _ => memory.read(SENT).and_then(|before| {
-                memory.write_words(ORDINAL, &[ordinal, time, before.wrapping_add(sent)])
-            }),
-        };
-        written.map_err(|stop| self.note_stop(stop))?;
+        let sent = self.outbox.len();
+        self.outputs = sent;
+        // A batch notes its last ordinal and time when it commits.
+        if sent != 0 || !self.staged.is_open() {
+            self.write_notes::<R>(own, other)?;
+        }
         if R::HARDENED {
             self.advance();
         }
         Ok(())
+    }
+
+    #[inline(never)]
+    fn write_notes<R: Role>(&mut self, own: &StateCopy, other: &StateCopy) -> Result<(), Stop> {
+        let (ordinal, time, sent) = (self.ordinal, self.work.time, self.outbox.len() as u64);
+        let memory = self.memory::<R>(own, other);
+        const { assert!(TIME == ORDINAL + 1 && SENT == ORDINAL + 2) };
+        let written = match sent {
+            0 => memory.write_words(ORDINAL, &[ordinal, time]),
+            _ => memory.read_written(SENT).and_then(|before| {
+                memory.write_words(ORDINAL, &[ordinal, time, before.wrapping_add(sent)])
+            }),
+        };
+        written.map_err(|stop| self.note_stop(stop))
     }
 
     /// Notes a stop that no instruction has caused, if it is an error.

@@ -35,7 +35,7 @@ impl Lane {
         touch(&self.kind);
         touch(&self.decoded_words);
         let mut bytes = std::mem::take(&mut self.frame);
-        let received = self.receive_bytes::<R, true>(&mut bytes, own, other);
+        let received = self.receive_bytes::<R, false>(&mut bytes, own, other);
         self.frame = bytes;
         match received {
             // What would be an error of a handler is here the fault of the sender.
@@ -49,9 +49,20 @@ impl Lane {
         Ok(())
     }
 
-    /// Without `VERIFIES`, it trusts the CRCs of the input and of a message.
+    /// The ordinal and the time of the last input that the state has committed.
     #[inline(always)]
-    pub(super) fn receive_bytes<R: Role, const VERIFIES: bool>(
+    pub(super) fn latest_input<R: Role>(
+        &mut self,
+        own: &StateCopy,
+        other: &StateCopy,
+    ) -> Result<[u64; 2], Stop> {
+        let memory = self.memory::<R>(own, other);
+        Ok([memory.read(ORDINAL)?, memory.read(TIME)?])
+    }
+
+    /// In a batch, it trusts the CRCs of the input and of a message.
+    #[inline(always)]
+    pub(super) fn receive_bytes<R: Role, const IS_STAGED: bool>(
         &mut self,
         bytes: &mut [u8],
         own: &StateCopy,
@@ -62,23 +73,28 @@ impl Lane {
         touch(&self.work.time);
         touch(&self.constants.limits.message_bytes);
         touch(&bytes[bytes.len().saturating_sub(4)..]);
-        let right = !VERIFIES || record_crc(self.ordinal, self.work.time, bytes) == self.crc;
+        let right = IS_STAGED || record_crc(self.ordinal, self.work.time, bytes) == self.crc;
         if !right && keeps(Check::RecordCrc) {
             return Err(Refusal::Record.into());
         }
         if bytes.len() as u64 > self.constants.limits.message_bytes {
             return Err(Refusal::TooLarge.into());
         }
-        let (ordinal, time) = (self.ordinal, self.work.time);
-        let memory = self.memory::<R>(own, other);
-        if ordinal <= memory.read(ORDINAL)? || time < memory.read(TIME)? {
+        let [ordinal, time] = if IS_STAGED {
+            self.staged.latest
+        } else {
+            self.latest_input::<R>(own, other)?
+        };
+        if self.ordinal <= ordinal || self.work.time < time {
             return Err(Refusal::Stale.into());
         }
         match bytes.first_chunk::<4>() {
-            Some(&timer::MAGIC) => self.receive_firing::<R>(bytes, own, other),
-            Some(&timer::START_MAGIC) => self.receive_start::<R>(bytes, own, other),
+            Some(magic) if *magic == timer::MAGIC => self.receive_firing::<R>(bytes, own, other),
+            Some(magic) if *magic == timer::START_MAGIC => {
+                self.receive_start::<R>(bytes, own, other)
+            }
             _ => {
-                if VERIFIES {
+                if !IS_STAGED {
                     Frame::check(bytes)?;
                 }
                 self.receive_frame::<R>(bytes, own, other)
@@ -99,6 +115,20 @@ impl Lane {
             self.work.visit(v);
             v.slice("frame", bytes);
         });
+        #[cfg(pasc_threaded)]
+        if let Some(received) = self.receive_usual_frame::<R>(bytes, own, other) {
+            return received;
+        }
+        self.receive_any_frame::<R>(bytes, own, other)
+    }
+
+    #[cfg_attr(pasc_threaded, inline(never))]
+    pub(super) fn receive_any_frame<R: Role>(
+        &mut self,
+        bytes: &[u8],
+        own: &StateCopy,
+        other: &StateCopy,
+    ) -> Result<(), Stop> {
         let frame = Parts::take_apart(bytes)?;
         if !is_text(frame.sender) {
             return Err(Refusal::Header.into());

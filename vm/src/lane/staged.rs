@@ -13,7 +13,7 @@ use crate::base::trap::Trap;
 use crate::codec::input::Input;
 use crate::memory::Role;
 use crate::memory::delta::Stamp;
-use crate::memory::state::StateCopy;
+use crate::memory::state::{ORDINAL, StateCopy};
 use crate::program::{HandlerKind, signature};
 use crate::seam::{keeps, touch};
 
@@ -40,6 +40,8 @@ pub(crate) struct Staged {
     pub(crate) ended: u64,
     pub(crate) handled: u64,
     pub(crate) fuel_used: u64,
+    /// The ordinal and the time of the last input that has had a handler. They reach the state with the commit.
+    pub(crate) latest: [u64; 2],
     /// Of each ended input's handler, fuel, tally and path.
     pub(crate) sum: u64,
     /// Why the last input has not ended.
@@ -64,6 +66,7 @@ impl Staged {
         self.touch();
         other.touch();
         (self.ended, self.handled, self.sum) == (other.ended, other.handled, other.sum)
+            && self.latest == other.latest
             && (self.sent == other.sent || !keeps(Check::Outputs))
     }
 
@@ -133,9 +136,12 @@ impl Lane {
         self.advance();
         self.staged.touch();
         touch(&self.kind);
+        if self.staged.entered == 1 {
+            self.staged.latest = self.latest_input::<R>(own, other)?;
+        }
         let mut inputs = std::mem::take(&mut self.staged.inputs);
         let frame = inputs.get_mut(self.staged.last_frame..).unwrap_or_default();
-        let received = self.receive_bytes::<R, false>(frame, own, other);
+        let received = self.receive_bytes::<R, true>(frame, own, other);
         self.staged.inputs = inputs;
         self.advance();
         received
@@ -148,6 +154,7 @@ impl Lane {
         touch(&self.kind);
         touch(&self.poison);
         touch(&self.work.tally);
+        touch(&self.work.time);
         let choice = self.choice();
         if choice.is_some() {
             self.check_order(Stage::Compare)?;
@@ -180,7 +187,10 @@ impl Lane {
         staged.sum = parts.into_iter().fold(staged.sum, signature::step);
         let used = self.constants.limits.instructions.wrapping_sub(fuel);
         staged.fuel_used = staged.fuel_used.saturating_add(used);
-        staged.handled += u64::from(choice.is_some());
+        if choice.is_some() {
+            staged.handled += 1;
+            staged.latest = [self.ordinal, self.work.time];
+        }
         staged.ended += 1;
         Ok(())
     }
@@ -204,6 +214,9 @@ impl Lane {
             return Err(Trap::Stage.into());
         }
         let handled = self.staged.handled;
+        if handled != 0 {
+            self.work.delta.set_words(ORDINAL, &self.staged.latest);
+        }
         self.work
             .delta
             .apply_many(Stamp::default(), copy, handled)?;

@@ -82,6 +82,7 @@ impl CallStack {
     }
 
     /// Drops all calls; every word that was used becomes poison.
+    #[inline(always)]
     pub(crate) fn reset(&mut self) {
         touch(&self.most);
         touch(&self.depth);

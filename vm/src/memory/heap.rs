@@ -81,7 +81,7 @@ pub(crate) fn alloc(
         }
         return Ok((block, size));
     }
-    let start = memory.read(TOP)?;
+    let start = memory.read_written(TOP)?;
     let end = start.checked_add(size).ok_or(Stop::trap(Trap::Heap))?;
     if end > memory.limits().state_words {
         return Err(FULL);

@@ -197,6 +197,7 @@ impl LocalMemory {
         if let Some(words) = self.words.get_mut(start..self.top) {
             fill_words(words, self.poison);
             self.top = start;
+            self.recent.forget_miss();
         }
     }
 }

@@ -64,6 +64,16 @@ impl<R: Role> Memory<'_, R> {
         self.read_any(address)
     }
 
+    /// Like [`Memory::read`], for a word that the log is likely to have.
+    #[inline(always)]
+    pub(crate) fn read_written(&self, address: u64) -> Result<u64, Stop> {
+        #[cfg(pasc_threaded)]
+        if let Some(word) = self.peek_state(address) {
+            return Ok(word);
+        }
+        self.read_any(address)
+    }
+
     #[cfg_attr(pasc_threaded, inline(never))]
     #[cfg_attr(not(pasc_threaded), inline)]
     fn read_any(&self, address: u64) -> Result<u64, Stop> {
@@ -115,6 +125,18 @@ impl<R: Role> Memory<'_, R> {
             }
         }
         Ok(own)
+    }
+
+    /// A word that may be outdated or damaged, and so may only choose what to prefetch.
+    #[inline(always)]
+    pub(crate) fn guess(&self, address: u64) -> u64 {
+        let words = match address & LANE {
+            0 => self.copies()[0],
+            _ => &self.work.local.words,
+        };
+        words
+            .get((address & !LANE) as usize)
+            .map_or(0, |word| *word)
     }
 
     /// Starts fetching a word that will soon be needed, in both copies, so that several cache misses overlap.

@@ -51,6 +51,7 @@ pub(crate) struct Work {
     /// Whether the program has each mark of `program/features.rs`.
     pub(crate) appends_in_attempts: bool,
     pub(crate) compares_prefixes: bool,
+    pub(crate) grows_in_bulk: bool,
     /// Whether the input has reported to a testing tool. Only a batch reads it.
     pub(crate) is_observed: bool,
     pub(crate) instances: Instances,
@@ -82,6 +83,7 @@ impl Work {
             keeps_released_layout: false,
             appends_in_attempts: false,
             compares_prefixes: false,
+            grows_in_bulk: false,
             is_observed: false,
             instances: Instances::default(),
             patterns: Patterns::default(),

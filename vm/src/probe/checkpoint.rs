@@ -64,6 +64,7 @@ fn copy_work(this: &mut Work, that: &Work) {
         keeps_released_layout: _,
         appends_in_attempts: _,
         compares_prefixes: _,
+        grows_in_bulk: _,
         zones: _,
         is_observed: _,
         local,

@@ -100,6 +100,7 @@ impl Visit for Staged {
             ended,
             handled,
             fuel_used,
+            latest,
             sum,
             stop,
         } = self;
@@ -118,6 +119,7 @@ impl Visit for Staged {
         v.scalar("batch.ended", ended);
         v.scalar("batch.handled", handled);
         v.scalar("batch.fuel_used", fuel_used);
+        v.slice("batch.latest", latest);
         v.scalar("batch.sum", sum);
         v.scalar("batch.stop", stop);
     }
@@ -145,6 +147,7 @@ impl Visit for Work {
             keeps_released_layout: _,
             appends_in_attempts: _,
             compares_prefixes: _,
+            grows_in_bulk: _,
             zones: _,
             instances: _,
             patterns: _,

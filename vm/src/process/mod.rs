@@ -46,7 +46,7 @@ pub use failure::Described;
 pub use invariants::Finding;
 pub use receipt::{Ending, Receipt};
 pub use repair::Owner;
-pub use staged::{Half, Staged};
+pub use staged::{Half, Prefetcher, Staged};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
@@ -119,6 +119,7 @@ impl<'p> Outputs<'p> {
 impl<'p> Iterator for Outputs<'p> {
     type Item = &'p [u8];
 
+    #[inline]
     fn next(&mut self) -> Option<&'p [u8]> {
         let (frame, rest) = self.bytes.split_at_checked(frame::length(self.bytes)?)?;
         self.bytes = rest;

@@ -9,6 +9,7 @@ use crate::base::cores::has_second_core;
 use crate::base::error::Stop;
 use crate::gate::{Gate, Solo};
 use crate::lane::Lane;
+pub use crate::values::map::Prefetcher;
 
 /// What an input of a batch has led to in one lane.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
@@ -28,6 +29,11 @@ impl Half<'_> {
     pub fn stage(&mut self, input: &Input) -> Option<Staged<'_>> {
         self.0.run_staged(input);
         result_of(self.0.lane)
+    }
+
+    /// [`Process::prefetch`] for this lane's core.
+    pub fn prefetch(&self, prefetcher: &mut Prefetcher, key: &[u8]) {
+        prefetcher.take(self.0.words(), key);
     }
 }
 
@@ -56,6 +62,19 @@ impl<M: Mode> Process<M> {
         match self.gate.parts().0 {
             [a, b] => [result_of(a), result_of(b)],
             _ => [None; 2],
+        }
+    }
+
+    /// If the last input of the batch has found a key in a large map: a prefetcher for that map, and the key as a file would spell it.
+    pub fn prefetcher(&self) -> Option<(Prefetcher, Vec<u8>)> {
+        let (lanes, copies) = self.gate.parts();
+        Prefetcher::of_last_input(&lanes.first()?.work.local, copies.first()?.words())
+    }
+
+    /// Says that the input after the next will probably look this key up. No result depends on it.
+    pub fn prefetch(&self, prefetcher: &mut Prefetcher, key: &[u8]) {
+        if let [first, second] = self.gate.parts().1 {
+            prefetcher.take([first.words(), second.words()], key);
         }
     }
 

@@ -11,6 +11,8 @@ pub enum Feature {
     AppendsInAttempts,
     /// Sorting and ordered maps look at the prefixes of `values/prefix.rs` first.
     ComparesPrefixes,
+    /// A large hash table of the state gets four times its buckets at once; see `values/map/index.rs`.
+    GrowsInBulk,
 }
 
 impl Feature {
@@ -19,6 +21,7 @@ impl Feature {
         match self {
             Feature::AppendsInAttempts => "appends in attempts",
             Feature::ComparesPrefixes => "compares prefixes",
+            Feature::GrowsInBulk => "grows in bulk",
         }
     }
 }

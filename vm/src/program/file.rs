@@ -94,6 +94,7 @@ fn is_after_format_9(program: &Program) -> bool {
     marks.quotes_dates
         || marks.quotes_by_default
         || program.has(Feature::ComparesPrefixes)
+        || program.has(Feature::GrowsInBulk)
         || natives.any(Native::is_after_format_9)
 }
 

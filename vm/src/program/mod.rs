@@ -521,12 +521,12 @@ pub struct FieldDefault {
 }
 
 #[cfg(test)]
-mod tests {
+pub(crate) mod tests {
     use super::*;
     use crate::program::types::{Type, TypeTable};
 
     /// A program without code.
-    fn program(types: TypeTable, record: TypeId) -> Program {
+    pub(crate) fn program(types: TypeTable, record: TypeId) -> Program {
         Program {
             name: "p".to_owned(),
             types,

@@ -193,9 +193,28 @@ pub(crate) fn new_inline(memory: &mut Memory<impl Role>, bytes: &[u8]) -> Result
     Ok(reference)
 }
 
+/// [`new`] for 1 to 16 bytes, as a little-endian number.
+#[inline(always)]
+pub(crate) fn of_bits(
+    memory: &mut Memory<impl Role>,
+    bits: u128,
+    length: u64,
+) -> Result<u64, Stop> {
+    let capacity = words_of(length);
+    let (reference, words) = memory.take_arena(1 + capacity)?;
+    let [first, places @ ..] = words else {
+        return Err(Trap::Address.into());
+    };
+    *first = header(length, capacity);
+    // In a block of one word, the second store replaces the first.
+    *places.last_mut().ok_or(Trap::Address)? = (bits >> 64) as u64;
+    places[0] = bits as u64;
+    Ok(reference)
+}
+
 /// The last word of a block with these bytes, which are not none.
 #[inline(always)]
-fn last_word(bytes: &[u8]) -> u64 {
+pub(super) fn last_word(bytes: &[u8]) -> u64 {
     match bytes.last_chunk::<8>() {
         Some(last) => u64::from_le_bytes(*last) >> (8 * (bytes.len().wrapping_neg() % 8)),
         None => short_word(bytes),

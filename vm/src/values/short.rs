@@ -11,7 +11,7 @@ use crate::program::abi::header;
 
 /// The words and the length of an ordinary block of the lane's own memory.
 #[inline(always)]
-pub(super) fn string<'m>(
+pub(crate) fn string<'m>(
     memory: &'m Memory<impl Role>,
     reference: u64,
 ) -> Option<(&'m [u64], u64)> {

@@ -23,7 +23,7 @@ use pasc_traces::records::members::{Member, Raw};
 use pasc_traces::spelling::{cited, names};
 use pasc_traces::unusable::Unusable;
 use pasc_vm::Program;
-use pasc_vm::frame::{Header, MAX_ADDRESS_BYTES};
+use pasc_vm::frame::{self, Header, MAX_ADDRESS_BYTES};
 use pasc_vm::program::marks::Marks;
 use pasc_vm::types::TypeId;
 use std::collections::BTreeMap;
@@ -55,7 +55,9 @@ pub(crate) struct Messages<'p> {
     last_time: u64,
     first_ordinal: u64,
     count: u64,
-    body: Vec<u8>,
+    /// The start of the last frame, and its message if the next frame with that message starts alike.
+    head: Vec<u8>,
+    head_message: Option<TypeId>,
     pub(crate) digester: Option<Box<Digester>>,
     /// The records whose type has no message.
     pub(crate) unknown: u64,
@@ -140,7 +142,8 @@ impl<'p> Messages<'p> {
             clock: rules.column("", is_time),
             first_ordinal: pasc_traces::jsonl::first_ordinal(whose.program),
             count: 0,
-            body: Vec::new(),
+            head: Vec::new(),
+            head_message: None,
             digester: None,
             unknown: 0,
             unknown_types: BTreeMap::new(),
@@ -263,9 +266,9 @@ impl<'p> Messages<'p> {
                 option("sender-field")
             ));
         }
-        self.body.clear();
+        self.open(message, &sender, input)?;
         let context = Context::of(program, Origin::Trace);
-        let typed = Typed::new(&context, message, &mut self.body);
+        let typed = Typed::new(&context, message, &mut input.frame);
         let outcome = match &mut self.body_path {
             Some(path) => {
                 let (value, text) = path.require(fields, "body-field", &rules.clash)?;
@@ -283,48 +286,58 @@ impl<'p> Messages<'p> {
                 message,
                 time,
                 sender: &sender,
-                body: &self.body,
+                body: &input.frame[self.head.len()..],
             };
             digester.take_record(rules, fields, &converted)?;
         }
-        self.wrap(message, time, &sender, input)?;
+        self.close(time, input)?;
         Ok(true)
     }
 
     /// The input for a malformed record, if an option names a message for it. It has the time of the input before it, or 0.
     pub(crate) fn malformed_input(&mut self, rules: &Rules, record: Malformed) -> Option<Record> {
-        let malformed_as = self.malformed_as.as_mut()?;
-        let message = malformed_as.message;
+        let mut input = Record::default();
+        self.open(self.malformed_as.as_ref()?.message, SENDER, &mut input)
+            .ok()?;
         if let Some(digester) = &mut self.digester {
             digester.take_text(&record.text);
         }
         let file = &rules.provenance.borrow().file;
-        self.body.clear();
-        malformed_as.push_body(self.whose.program, file, record, &mut self.body)?;
-        let mut input = Record::default();
-        self.wrap(message, self.last_time, SENDER, &mut input)
-            .ok()?;
+        let malformed_as = self.malformed_as.as_mut()?;
+        malformed_as.push_body(self.whose.program, file, record, &mut input.frame)?;
+        self.close(self.last_time, &mut input).ok()?;
         Some(input)
     }
 
-    /// Wraps the present body.
-    #[inline]
-    fn wrap(
-        &mut self,
-        message: TypeId,
-        time: u64,
-        sender: &str,
-        input: &mut Record,
-    ) -> Result<(), String> {
-        // One count for all senders keeps the memory bounded.
+    /// Starts the frame of an input, which then gets its body.
+    #[inline(always)]
+    fn open(&mut self, message: TypeId, sender: &str, input: &mut Record) -> Result<(), String> {
+        if self.head_message != Some(message) {
+            self.renew_head(message, sender)?;
+        }
+        input.frame.clear();
+        input.frame.extend_from_slice(&self.head);
+        Ok(())
+    }
+
+    #[inline(never)]
+    fn renew_head(&mut self, message: TypeId, sender: &str) -> Result<(), String> {
         let header = Header {
             fingerprint: self.whose.program.types.fingerprint(message),
             incarnation: 0,
-            number: self.count + 1,
+            number: 0,
             sender: sender.as_bytes(),
             destination: self.whose.own.as_bytes(),
         };
-        input.fill(self.first_ordinal + self.count, time, &header, &self.body)?;
+        frame::open(&header, &mut self.head)?;
+        self.head_message = self.sender_path.is_none().then_some(message);
+        Ok(())
+    }
+
+    #[inline(always)]
+    fn close(&mut self, time: u64, input: &mut Record) -> Result<(), String> {
+        // One count for all senders keeps the memory bounded.
+        input.close(self.first_ordinal + self.count, time, self.count + 1)?;
         self.count += 1;
         self.last_time = time;
         Ok(())

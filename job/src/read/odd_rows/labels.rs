@@ -72,20 +72,20 @@ impl Label {
 
 /// What a label has in every file: the cell up to a date, a number or a remark.
 pub fn head(cell: &str) -> &str {
-    let end = cell.find(|char: char| char.is_ascii_digit() || "(:=\n".contains(char));
+    let mut bytes = cell.bytes();
+    let end = bytes.position(|byte| matches!(byte, b'0'..=b'9' | b'(' | b':' | b'=' | b'\n'));
     cell[..end.unwrap_or(cell.len())].trim()
 }
 
-/// A bit for the first three bytes of each word, as [`start_of`] numbers them.
-static STARTS: [u64; (1 << 15) / 64] = {
-    let mut starts = [0; _];
+/// The first three bytes of each word, as [`start_of`] numbers them.
+static STARTS: [bool; 1 << 15] = {
+    let mut starts = [false; _];
     let (lists, mut list) = ([TOTALS, BALANCES, FILLERS], 0);
     while list < lists.len() {
         let (bytes, mut at) = (lists[list].as_bytes(), 0);
         while at + 2 < bytes.len() {
             if at == 0 || bytes[at - 1] == b' ' {
-                let start = start_of(bytes[at], bytes[at + 1], bytes[at + 2]);
-                starts[start / 64] |= 1 << (start % 64);
+                starts[start_of(bytes[at], bytes[at + 1], bytes[at + 2])] = true;
             }
             at += 1;
         }
@@ -94,22 +94,46 @@ static STARTS: [u64; (1 << 15) / 64] = {
     starts
 };
 
+/// Whether [`may_be_plain`] holds for any cell with these first two bytes, as a little-endian number.
+static PAIRS: [bool; 1 << 16] = {
+    let mut pairs = [false; _];
+    let mut start = 0;
+    let mut has_pair = [false; 1 << 10];
+    while start < STARTS.len() {
+        has_pair[start >> 5] |= STARTS[start];
+        start += 1;
+    }
+    let mut pair = 0;
+    while pair < pairs.len() {
+        let [first, second] = (pair as u16).to_le_bytes();
+        pairs[pair] = !first.is_ascii_alphanumeric()
+            || first.is_ascii_alphabetic() && has_pair[start_of(first, second, 0) >> 5];
+        pair += 1;
+    }
+    pairs
+};
+
+/// A first look, which is quick enough for every column of a wide table.
+#[inline(always)]
+pub(super) fn may_start_label(pair: [u8; 2]) -> bool {
+    PAIRS[usize::from(u16::from_le_bytes(pair))]
+}
+
 /// False for most cells that are not plain labels, by their first three bytes.
 #[inline(always)]
 pub(super) fn may_be_plain(cell: &[u8]) -> bool {
     let &[first, second, third, ..] = cell else {
         return false;
     };
-    let start = start_of(first, second, third);
     if first.is_ascii_alphabetic() {
-        STARTS[start / 64] >> (start % 64) & 1 == 1
+        STARTS[start_of(first, second, third)]
     } else {
         !first.is_ascii_digit()
     }
 }
 
 /// Whether a cell is a plain label.
-#[inline]
+#[inline(never)]
 pub(super) fn is_plain(cell: &str) -> bool {
     may_be_plain(cell.as_bytes()) && Label::plain(cell).is_some()
 }
@@ -123,6 +147,12 @@ pub(super) fn is_account_balance(cell: &str) -> bool {
 /// The label that a word is by itself, in any case. This needs no allocation.
 fn sort_of(word: &str) -> Option<Label> {
     let mut lower = [0; MAX_WORD_BYTES];
+    if word.is_ascii() {
+        let lower = lower.get_mut(..word.len())?;
+        lower.copy_from_slice(word.as_bytes());
+        lower.make_ascii_lowercase();
+        return SORTS.get(&*lower).copied();
+    }
     let mut length = 0;
     for char in word.chars().flat_map(char::to_lowercase) {
         length += char

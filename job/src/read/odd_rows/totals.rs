@@ -1,7 +1,7 @@
 //! Notices a line of totals by its *label*, by a *sum* of the numbers above it, or by a *gap*: an empty cell in a column that all other
 //! rows fill. Sums and gaps are cheap to see, so only a row that has one, or a label, gets a closer look.
 
-use super::labels::{Label, is_account_balance, is_plain, may_be_plain};
+use super::labels::{Label, is_account_balance, is_plain, may_be_plain, may_start_label};
 use super::{MAX_SUSPECTS, OddRow, Row};
 use crate::read::records::Scanned;
 use pasc_traces::doubt::Cause;
@@ -126,7 +126,13 @@ impl Totals {
 #[inline(always)]
 fn has_label_in(row: &fields::Row, columns: &[usize]) -> bool {
     for column in columns {
-        if may_be_plain(row.bytes(*column)) && is_plain(row.cell(*column)) {
+        // A short cell gets the bytes after it, which only leads to a closer look.
+        if let Some(cell) = row.cells.get(*column)
+            && let Some(&[first, second]) = row.text.as_bytes().get(cell.start..cell.start + 2)
+            && may_start_label([first, second])
+            && may_be_plain(row.bytes(*column))
+            && is_plain(row.cell(*column))
+        {
             return true;
         }
     }
@@ -141,7 +147,7 @@ fn starts_with_label(fields: &Fields) -> bool {
         Raw::Cell { text, .. } => Some(text),
         Raw::Json(json) => Some(json.strip_prefix('"').unwrap_or_default()),
     });
-    first.is_some_and(is_plain)
+    first.is_some_and(|cell| may_be_plain(cell.as_bytes()) && is_plain(cell))
 }
 
 impl Suspect {

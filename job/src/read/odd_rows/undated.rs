@@ -48,6 +48,9 @@ impl IdRuns {
                 ..odd
             });
         }
+        if self.columns == 0 {
+            return;
+        }
         let [one, two, three] = self.filled;
         self.columns &= !self.ended | empty;
         self.ended |= one & empty;

@@ -4,6 +4,7 @@ use super::{Parser, Source, Step};
 use crate::read::Records;
 use crate::read::odd_rows::advice_on_malformed;
 use crate::read::records::Malformed;
+use crate::read::records::table::Table;
 use crate::read::stream::Stream;
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option};
@@ -44,10 +45,20 @@ impl Parser<'_> {
         ))
     }
 
+    /// The present file, if it is a table.
+    #[inline]
+    pub(crate) fn table(&self) -> Option<&Table> {
+        match &self.source {
+            Some(Source::Foreign(records)) => records.rows(),
+            _ => None,
+        }
+    }
+
+    /// Takes a step, and returns true if that has found a record and nothing else. [`Parser::step_into`] gives any other result.
     #[inline(never)]
-    pub(super) fn step_foreign(&mut self, input: &mut Record) -> Result<Step<()>, Problem> {
-        let Some(Source::Foreign(records)) = &mut self.source else {
-            return Ok(Step::End);
+    pub(crate) fn read_usual(&mut self, input: &mut Record) -> bool {
+        let (Some(Source::Foreign(records)), None) = (&mut self.source, &self.unusual) else {
+            return false;
         };
         let rules = &self.rules[0];
         rules.summed_terms.take();
@@ -80,6 +91,24 @@ impl Parser<'_> {
             self.doubts
                 .extend(self.present.wrong_checksum(&self.name, line));
         }
+        if matches!(read, Ok(Some(Ok(true)))) && self.doubts.is_empty() {
+            self.records += 1;
+            return true;
+        }
+        self.unusual = Some(self.step_after(read, advice, input));
+        false
+    }
+
+    #[cold]
+    fn step_after(
+        &mut self,
+        read: Result<Option<Result<bool, Box<Malformed>>>, Problem>,
+        advice: Option<Phrase>,
+        input: &mut Record,
+    ) -> Result<Step<()>, Problem> {
+        let Some(Source::Foreign(records)) = &mut self.source else {
+            return Ok(Step::End);
+        };
         match read {
             Ok(Some(Ok(true))) => Ok(Step::Record(0, ())),
             Ok(Some(Ok(false))) => {

@@ -150,6 +150,8 @@ pub struct Parser<'p> {
     fits_if_open: Option<String>,
     /// Whether the last record stands for a malformed one.
     is_malformed: bool,
+    /// The result of a step that [`Parser::read_usual`] has taken, but not returned.
+    unusual: Option<Result<Step<()>, Problem>>,
     doubts: VecDeque<Doubt>,
     present: PresentFile,
     finished: Vec<FinishedFile>,
@@ -213,6 +215,7 @@ impl<'p> Parser<'p> {
             may_be_damaged: false,
             fits_if_open: None,
             is_malformed: false,
+            unusual: None,
             doubts: VecDeque::new(),
             present: PresentFile::default(),
             finished: Vec::new(),
@@ -388,9 +391,12 @@ impl<'p> Parser<'p> {
     /// Like [`Parser::step`], but it reuses a record, and may leave it unsealed. Without a new one, that is left with any content.
     #[inline]
     pub(crate) fn step_into(&mut self, record: &mut Record) -> Result<Step<()>, Problem> {
-        let step = match self.source {
-            Some(Source::Foreign(_)) => self.step_foreign(record)?,
-            _ => {
+        if matches!(self.source, Some(Source::Foreign(_))) && self.read_usual(record) {
+            return Ok(Step::Record(0, ()));
+        }
+        let step = match self.unusual.take() {
+            Some(step) => step?,
+            None => {
                 let step = self.step_in_trace(record)?;
                 if let (Step::Record(..), Some(digester)) = (&step, &mut self.messages.digester) {
                     record.seal();

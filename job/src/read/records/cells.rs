@@ -6,18 +6,13 @@ use super::{MAX_RECORD_BYTES, TableOptions};
 use memchr::{memchr, memchr2};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, switch};
-use pasc_traces::records::block::{CHUNK_BYTES, Chunk};
+use pasc_traces::records::block::{Block, CHUNK_BYTES, Chunk};
 use pasc_traces::records::fields::Row;
 use pasc_traces::records::members::MAX_MEMBERS;
 use std::ops::Range;
 
 /// Stands for the delimiter of a table with one column. UTF-8 never contains it.
 const NO_DELIMITER: u8 = 0xff;
-/// Fills the last chunk of a line.
-pub(super) const PADDING: &str = match str::from_utf8(&[b'0'; CHUNK_BYTES]) {
-    Ok(padding) => padding,
-    Err(_) => unreachable!(),
-};
 
 /// One row at a time.
 pub(super) struct Cells {
@@ -83,13 +78,9 @@ impl Cells {
     }
 
     /// `ending` is that of the line before, for a cell that goes on.
-    #[inline]
     pub(super) fn push_line_after(&mut self, ending: &str, mut line: &str) -> Result<(), Flaw> {
         if !self.continues() {
-            self.text.clear();
-            self.cells.clear();
-            self.escaped.clear();
-            self.misquoted = None;
+            self.start_row();
             while let Some(rest) = line.strip_prefix("\u{feff}") {
                 line = rest;
             }
@@ -99,13 +90,9 @@ impl Cells {
             self.text.push_str(ending);
         }
         let start = self.text.len();
-        self.text.reserve(line.len() + PADDING.len());
         self.text.push_str(line);
         self.row_bytes = self.text.len();
-        self.is_plain = start == 0 && self.split_plain();
-        if self.is_plain {
-            return Ok(());
-        }
+        self.is_plain = false;
         self.is_filled = false;
         self.split_carefully(start)?;
         if !self.continues() {
@@ -120,43 +107,59 @@ impl Cells {
         self.push_line(line).is_ok() && !self.continues()
     }
 
-    /// Returns false, and leaves no cells, if the line is not plain.
     #[inline(always)]
-    fn split_plain(&mut self) -> bool {
-        self.text.push_str(PADDING);
-        let (chunks, _) = self.text.as_bytes().as_chunks::<CHUNK_BYTES>();
-        // Local variables stay in registers.
-        let (mut cells, delimiter) = (std::mem::take(&mut self.cells), self.delimiter);
-        let (mut start, mut offset, mut empty) = (0, 0, 0);
+    fn start_row(&mut self) {
+        self.text.clear();
+        self.cells.clear();
+        self.escaped.clear();
+        self.misquoted = None;
+    }
+
+    /// Takes the first line of a [batch](super::batch) if it is a plain row, and returns its length. Otherwise, push that line next.
+    #[inline(always)]
+    pub(super) fn take_plain(&mut self, lines: &str) -> Option<usize> {
+        if self.continues() || lines.starts_with('\u{feff}') {
+            return None;
+        }
+        self.start_row();
+        let mut start = 0;
+        let mut offset = 0;
+        let mut empty = 0;
         // Each mask continues the one before it by a bit. The start and the end of the line count as delimiters.
-        let (mut after_edge, mut after_blank) = (1, 0);
-        for chunk in chunks.iter().map(Chunk) {
-            let end = 1_u64.unbounded_shl((self.row_bytes - offset).min(CHUNK_BYTES) as u32);
-            let mut edges = chunk.equal_to(delimiter) & end.wrapping_sub(1) | end;
-            let blanks = chunk.quotes_and_blanks() & !edges;
+        let mut after_edge = 1;
+        let mut after_blank = 0;
+        loop {
+            let chunk = Chunk(lines.as_bytes().get(offset..)?.first_chunk()?);
+            let breaks = chunk.equal_to(b'\n');
+            let in_line = breaks ^ breaks.wrapping_sub(1);
+            let mut edges = (chunk.equal_to(self.delimiter) | breaks) & in_line;
+            let blanks = chunk.quotes_and_blanks() & !edges & in_line;
             after_edge |= edges << 1;
             after_blank |= blanks << 1;
             if blanks & after_edge | edges & after_blank != 0
-                || cells.len() + CHUNK_BYTES >= MAX_MEMBERS
+                || self.cells.len() + CHUNK_BYTES >= MAX_MEMBERS
             {
-                cells.clear();
-                self.cells = cells;
-                self.text.truncate(self.row_bytes);
-                return false;
+                return None;
             }
             empty |= edges & after_edge;
-            (after_edge, after_blank) = (edges >> (CHUNK_BYTES - 1), blanks >> (CHUNK_BYTES - 1));
-            while edges != 0 {
+            after_edge = edges >> (CHUNK_BYTES - 1);
+            after_blank = blanks >> (CHUNK_BYTES - 1);
+            // With a known count, the room is checked only once.
+            self.cells.extend((0..edges.count_ones()).map(|_| {
                 let end = offset + edges.trailing_zeros() as usize;
-                cells.push(start..end);
-                start = end + 1;
                 edges &= edges - 1;
+                std::mem::replace(&mut start, end + 1)..end
+            }));
+            if breaks != 0 {
+                break;
             }
             offset += CHUNK_BYTES;
         }
-        self.cells = cells;
+        self.row_bytes = start - 1;
+        self.text.push_str(lines.get(..self.row_bytes)?);
+        self.is_plain = true;
         self.is_filled = empty == 0;
-        true
+        Some(self.row_bytes)
     }
 
     #[inline(never)]
@@ -191,10 +194,12 @@ impl Cells {
         at + blanks.count()
     }
 
+    #[inline]
     fn next_delimiter(&self, at: usize) -> usize {
-        match &self.text.as_bytes()[at..] {
-            [first, ..] if *first == self.delimiter => at,
-            rest => at + memchr(self.delimiter, rest).unwrap_or(rest.len()),
+        let rest = &self.text.as_bytes()[at..];
+        match Block::of(rest).equal_to(self.delimiter) {
+            0 => at + memchr(self.delimiter, rest).unwrap_or(rest.len()),
+            found => at + found.trailing_zeros() as usize,
         }
     }
 

@@ -140,7 +140,7 @@ impl Events {
                     self.checks = Checks::Moved;
                 }
                 let taken = is_record.then(|| take(&Scanned { fields, text, line }));
-                self.objects.skip_value(object.length);
+                self.objects.skip_object(&object);
                 return Ok(taken);
             }
             let error = Deserializer::from_slice(bytes)

@@ -177,6 +177,14 @@ impl Records {
         }
     }
 
+    #[inline]
+    pub(crate) fn rows(&self) -> Option<&Table> {
+        match &self.format {
+            Format::Table(table) => Some(table),
+            Format::Events(_) | Format::Lines(_) => None,
+        }
+    }
+
     /// The record that the last read has refused. `None` if the problem is between records, as in an array that is cut off.
     pub(crate) fn take_malformed(&mut self) -> Option<Malformed> {
         match &mut self.format {

@@ -10,7 +10,7 @@ use super::width::Width;
 use super::{Checks, Options, Scanned, counted, text_of};
 use crate::formulas;
 use crate::read::odd_rows::is_date;
-use memchr::memchr;
+use memchr::{memchr, memchr2_iter};
 use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums::{self, is_closing};
 use pasc_traces::doubt::{Cause, Doubt};
@@ -21,6 +21,7 @@ use pasc_traces::spelling::cited;
 use pasc_traces::spelling::numbers::has_decimal_comma;
 use pasc_traces::unusable::{Problem, Unusable};
 use std::collections::{BTreeMap, HashSet};
+use std::fmt::Display;
 use std::io::BufRead;
 
 /// The start of the name of a column that has none.
@@ -30,7 +31,7 @@ const MAX_COMPARED_NAMES: usize = 200;
 /// The lines that are searched for a decimal comma.
 const EARLY_LINES: u64 = 200;
 
-pub(super) struct Table {
+pub(crate) struct Table {
     name: String,
     pub(super) window: Window,
     batch: Batch,
@@ -64,6 +65,15 @@ pub(super) struct Table {
     unescapes: bool,
     /// The first line of each column that has one.
     escaped_formulas: BTreeMap<usize, u64>,
+}
+
+/// What a row of a table is.
+enum Sort {
+    Data,
+    /// It has a label that a setting names.
+    Labelled,
+    /// A blank row, a repeated header, or the closing line of checksums.
+    Filler,
 }
 
 impl Table {
@@ -192,9 +202,11 @@ impl Table {
         if let Err(expected) = self.width.check(&self.cells, self.line) {
             return Err(self.wrong_width(expected));
         }
-        self.check_quotes();
-        if !self.cells.is_plain && memchr(b'\'', self.cells.row().as_bytes()).is_some() {
-            self.check_formulas();
+        if !self.cells.is_plain {
+            self.check_quotes();
+            if memchr(b'\'', self.cells.row().as_bytes()).is_some() {
+                self.check_formulas();
+            }
         }
         if self.line <= self.layout.skipped_lines + EARLY_LINES {
             self.look_for_decimal_comma();
@@ -207,6 +219,24 @@ impl Table {
             text: self.without_check(self.cells.row()).as_bytes(),
             line: self.line,
         })))
+    }
+
+    /// The first column in which the last row has this text.
+    pub(crate) fn column_with(&self, text: &[u8]) -> Option<usize> {
+        self.cells.iter().position(|cell| cell.as_bytes() == text)
+    }
+
+    /// Guesses a cell of the row after the next one, without reading on.
+    #[inline]
+    pub(crate) fn later_cell(&self, column: usize) -> Option<&[u8]> {
+        let lines = self.batch.later_lines();
+        let mut ends = memchr2_iter(self.layout.delimiter.unwrap_or(b'\n'), b'\n', lines);
+        let start = match column {
+            0 => 0,
+            _ => ends.nth(column - 1)? + 1,
+        };
+        let cell = &lines[start..ends.next()?];
+        Some(cell.strip_circumfix(b"\"", b"\"").unwrap_or(cell))
     }
 
     /// The names of the columns, without that of the checks.
@@ -326,7 +356,7 @@ impl Table {
         Problem::Malformed(text)
     }
 
-    #[inline]
+    #[inline(never)]
     fn check_quotes(&mut self) {
         if let Some(index) = self.cells.misquoted {
             self.quotes
@@ -351,84 +381,148 @@ impl Table {
     }
 
     /// Reads the next row that holds data. Returns false at the end.
+    #[inline(always)]
     fn next_row(&mut self, input: &mut impl BufRead) -> Result<bool, Unusable> {
         self.is_in_footer = false;
+        let start = self.window.line();
+        let Some(length) = self.take_line(input, start)? else {
+            return Ok(false);
+        };
+        let needs_no_look = self.markers.is_none()
+            && !self.cells.continues()
+            && !self.cells.is_blank()
+            && !self.cells.lone_last().is_some_and(is_closing)
+            && !self.has_only_names();
+        if needs_no_look {
+            self.line = start;
+            return Ok(true);
+        }
+        self.find_row(input, start, length)
+    }
+
+    /// Splits a line of the row that begins in line `start`, and returns its length. `None` at the end, and in the footer.
+    #[inline(always)]
+    fn take_line(
+        &mut self,
+        input: &mut impl BufRead,
+        start: u64,
+    ) -> Result<Option<usize>, Unusable> {
+        let lines = self.batch.lines(self.window.bytes());
+        let length = match lines.and_then(|lines| self.cells.take_plain(lines)) {
+            Some(length) => {
+                self.is_in_footer = self.markers.as_mut().is_some_and(|markers| {
+                    markers.is_in_footer(self.cells.row(), start, self.header.as_deref())
+                });
+                length
+            }
+            None if let Some(length) = self.take_any_line(input, start)? => length,
+            None => return Ok(None),
+        };
+        self.batch.skip_line(length);
+        self.window.skip_line(length);
+        Ok((!self.is_in_footer).then_some(length))
+    }
+
+    /// Goes on from a line of this length, past all rows that hold no data.
+    #[inline(never)]
+    fn find_row(
+        &mut self,
+        input: &mut impl BufRead,
+        mut start: u64,
+        mut length: usize,
+    ) -> Result<bool, Unusable> {
         let mut skipped_bytes = 0;
-        let mut start = 0;
         loop {
             if !self.cells.continues() {
+                match self.sort_row(start)? {
+                    Sort::Data => break,
+                    Sort::Labelled => skipped_bytes = length + 1,
+                    Sort::Filler => skipped_bytes += length + 1,
+                }
                 start = self.window.line();
             }
-            let place = std::fmt::from_fn(|f| write!(f, "{}:{start}", self.name));
             self.window
                 .check_gap(skipped_bytes)
-                .map_err(|error| Unusable::read(&place, &error))?;
-            let (line, length) = match self.batch.take_line(self.window.bytes()) {
-                Some(line) => (line, line.len()),
-                None => {
-                    let length = self.window.line_length(input);
-                    let length = length.map_err(|error| Unusable::read(&place, &error))?;
-                    if self.window.bytes().is_empty() && self.cells.continues() {
-                        return Err(Unusable::file(place, self.cells.explain(Flaw::StrayQuote)));
-                    } else if self.window.bytes().is_empty() {
-                        return Ok(false);
-                    }
-                    (text_of(&self.window, length, &place)?, length)
-                }
-            };
-            if let Some(markers) = &mut self.markers
-                && !self.cells.continues()
-                && markers.is_in_footer(line, start, self.header.as_deref())
-            {
-                self.is_in_footer = true;
-                self.window.skip_line(length);
+                .map_err(|error| Unusable::read(self.place(start), &error))?;
+            let Some(next) = self.take_line(input, start)? else {
                 return Ok(false);
-            }
-            // pasc writes a text with its own line endings.
-            let is_exact =
-                self.cells.continues() && (self.unescapes || self.checks == Checks::Seen);
-            let ending = if is_exact {
-                self.window.last_ending()
-            } else {
-                "\n"
             };
-            self.cells
-                .push_line_after(ending, line)
-                .map_err(|flaw| Unusable::file(&place, self.cells.explain(flaw)))?;
-            self.window.skip_line(length);
-            if self.cells.continues() {
-                continue;
-            } else if self.cells.is_blank() && !self.is_quoted_record() {
-                self.empty_rows += 1;
-            } else if self.cells.lone_last().is_some_and(is_closing)
-                && self.checks != Checks::Declared
-            {
-                self.checks = Checks::Seen;
-            } else if self
-                .markers
-                .as_mut()
-                .is_some_and(|markers| markers.skips(&self.cells))
-            {
-                skipped_bytes = 0;
-            } else if self.has_only_names() && !self.is_quoted_record() {
-                if !self
-                    .cells
-                    .iter()
-                    .zip(&self.names)
-                    .all(|(cell, name)| cell.is_empty() || name.eq_ignore_ascii_case(cell.trim()))
-                {
-                    return Err(Unusable::file(
-                        place,
-                        "another table starts here, with its columns in a different order; give each table its own file",
-                    ));
-                }
-                self.repeated_headers += 1;
-            } else {
-                self.line = start;
-                return Ok(true);
-            }
-            skipped_bytes += length + 1;
+            length = next;
         }
+        self.line = start;
+        Ok(true)
+    }
+
+    /// Counts a whole row, unless it holds data.
+    fn sort_row(&mut self, start: u64) -> Result<Sort, Unusable> {
+        if self.cells.is_blank() && !self.is_quoted_record() {
+            self.empty_rows += 1;
+        } else if self.cells.lone_last().is_some_and(is_closing) && self.checks != Checks::Declared
+        {
+            self.checks = Checks::Seen;
+        } else if self
+            .markers
+            .as_mut()
+            .is_some_and(|markers| markers.skips(&self.cells))
+        {
+            return Ok(Sort::Labelled);
+        } else if self.has_only_names() && !self.is_quoted_record() {
+            if !self
+                .cells
+                .iter()
+                .zip(&self.names)
+                .all(|(cell, name)| cell.is_empty() || name.eq_ignore_ascii_case(cell.trim()))
+            {
+                return Err(Unusable::file(
+                    self.place(start),
+                    "another table starts here, with its columns in a different order; give each table its own file",
+                ));
+            }
+            self.repeated_headers += 1;
+        } else {
+            return Ok(Sort::Data);
+        }
+        Ok(Sort::Filler)
+    }
+
+    fn place(&self, line: u64) -> impl Display {
+        std::fmt::from_fn(move |f| write!(f, "{}:{line}", self.name))
+    }
+
+    /// [`Table::take_line`] for a line that is not plain. It does not skip the line, and also gives the length of one in the footer.
+    #[inline(never)]
+    fn take_any_line(
+        &mut self,
+        input: &mut impl BufRead,
+        start: u64,
+    ) -> Result<Option<usize>, Unusable> {
+        let length = self.window.line_length(input);
+        let length = length.map_err(|error| Unusable::read(self.place(start), &error))?;
+        if self.window.bytes().is_empty() && self.cells.continues() {
+            let problem = self.cells.explain(Flaw::StrayQuote);
+            return Err(Unusable::file(self.place(start), problem));
+        } else if self.window.bytes().is_empty() {
+            return Ok(None);
+        }
+        let line = text_of(&self.window, length, self.place(start))?;
+        if let Some(markers) = &mut self.markers
+            && !self.cells.continues()
+            && markers.is_in_footer(line, start, self.header.as_deref())
+        {
+            self.is_in_footer = true;
+            return Ok(Some(length));
+        }
+        // pasc writes a text with its own line endings.
+        let is_exact = self.cells.continues() && (self.unescapes || self.checks == Checks::Seen);
+        let ending = if is_exact {
+            self.window.last_ending()
+        } else {
+            "\n"
+        };
+        self.cells
+            .push_line_after(ending, line)
+            .map_err(|flaw| Unusable::file(self.place(start), self.cells.explain(flaw)))?;
+        Ok(Some(length))
     }
 
     /// Whether a quote sets the row apart from the header. That is how pasc writes a record that looks blank, or like the header.
@@ -443,7 +537,7 @@ impl Table {
     }
 
     /// Whether the row is a header again, in any case and order.
-    #[inline]
+    #[inline(always)]
     fn has_only_names(&self) -> bool {
         let is_in_row = |index: usize| self.cells.contains(&self.names[index]);
         // With one cell for each name, a plain row has no room for anything else.

@@ -22,8 +22,8 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 const BUFFER_BYTES: usize = 1 << 16;
-/// Within a tenth of the size that `gzip` reaches, at several times its speed.
-const LEVEL: Compression = Compression::new(4);
+/// Within a fifth of the size that `gzip` reaches, at many times its speed.
+const LEVEL: Compression = Compression::new(2);
 
 type Reader = Box<dyn Read + Send>;
 

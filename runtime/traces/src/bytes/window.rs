@@ -82,6 +82,7 @@ impl Window {
     }
 
     /// Refuses endless white space in another system's file.
+    #[inline]
     pub fn check_gap(&self, bytes: usize) -> io::Result<()> {
         match self.record_limit {
             Some(limit) if bytes > limit => Err(too_large("a gap between two records", limit)),
@@ -90,11 +91,13 @@ impl Window {
     }
 
     /// What was read and not yet skipped.
+    #[inline]
     pub fn bytes(&self) -> &[u8] {
         &self.bytes[self.start..]
     }
 
     /// The line of the first byte, from 1.
+    #[inline]
     pub fn line(&self) -> u64 {
         self.position.0 + 1
     }
@@ -162,7 +165,15 @@ impl Window {
         self.advance(count);
     }
 
+    /// Like [`Window::skip`], for bytes without a line break.
+    #[inline]
+    pub(crate) fn skip_in_line(&mut self, count: usize) {
+        self.position.1 = self.position.1.saturating_add(count);
+        self.advance(count);
+    }
+
     /// Drops the first line, of the length that [`Window::line_length`] gave, and its `\n` if it has one.
+    #[inline]
     pub fn skip_line(&mut self, length: usize) {
         self.position = (self.position.0 + 1, 0);
         self.advance(self.bytes().len().min(length + 1));
@@ -172,13 +183,8 @@ impl Window {
     #[inline]
     pub(crate) fn advance(&mut self, count: usize) {
         self.start += count;
-        // Each byte that is moved here stands for one that is dropped.
-        if self.start >= self.bytes().len() {
-            self.drop_skipped();
-        }
     }
 
-    #[cold]
     fn drop_skipped(&mut self) {
         self.dropped += self.start as u64;
         let passed = self
@@ -194,6 +200,10 @@ impl Window {
     fn grow(&mut self, input: &mut impl BufRead) -> io::Result<bool> {
         if self.has_ended {
             return Ok(false);
+        }
+        // Each byte that is moved here stands for one that is dropped.
+        if self.start >= self.bytes().len() {
+            self.drop_skipped();
         }
         let held = self.bytes.len();
         let (what, limit) = self

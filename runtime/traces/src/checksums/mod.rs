@@ -101,7 +101,7 @@ impl Stamper {
     fn push_line(&mut self, parts: &[&[u8]], ending: &str, out: &mut Vec<u8>) {
         let start = out.len();
         let mut number = String::new();
-        numbers::push_int(self.lines + 1, &mut number);
+        numbers::append_int(self.lines + 1, &mut number);
         for part in parts
             .iter()
             .copied()

@@ -573,7 +573,7 @@ fn push_output_line(
     }
     if matches!(style, Style::Plain) {
         out.push_str(", \"crc\": ");
-        numbers::push_int(frame.crc.into(), out);
+        numbers::append_int(frame.crc.into(), out);
     }
     out.push_str("}\n");
 }

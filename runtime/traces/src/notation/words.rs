@@ -27,7 +27,7 @@ impl Word {
 }
 
 /// Whether a search finds a byte of the text. The words may overlap.
-#[inline]
+#[inline(always)]
 pub fn any_word(text: &[u8], search: impl Fn(Word) -> u64) -> bool {
     let finds = |bytes: [u8; 8]| search(Word(u64::from_le_bytes(bytes))) != 0;
     if let Some(last) = text.last_chunk() {

@@ -3,7 +3,7 @@
 use super::body::{Cursor, compare, push_value};
 use crate::notation::places::Places;
 use crate::notation::words::{Word, any_word};
-use crate::numbers::{confirm, push_float, push_int};
+use crate::numbers::{append_int, confirm, push_float};
 use crate::spelling::dates::{self, is_date};
 use crate::spelling::numbers::write_decimal;
 use crate::spelling::times::{self, Durations};
@@ -199,7 +199,7 @@ impl<'a> Writer<'a> {
         match ty {
             Type::Int | Type::Duration => {
                 let int = self.input.int()?;
-                self.word(self.style.quotes(int), |out| push_int(int, out));
+                self.word(self.style.quotes(int), |out| append_int(int, out));
             }
             Type::Float => {
                 let float = self.input.float()?;
@@ -386,7 +386,7 @@ impl<'a> Writer<'a> {
         match self.types.get(ty)? {
             Type::Int => {
                 let int = self.input.int()?;
-                self.word(true, |out| push_int(int, out));
+                self.word(true, |out| append_int(int, out));
             }
             Type::Bool => quote(&self.input.bool()?.to_string(), self.out),
             _ => self.value(ty)?,

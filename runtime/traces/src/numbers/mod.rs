@@ -1,7 +1,7 @@
-//! Converts numbers to text and back, and checks each result with other code.
+//! Converts numbers to text and back, safely against flipped bits.
 //!
-//! Converting twice does not find a flipped bit in a table of digits, powers or dates, because both conversions would read it. So libraries
-//! convert, and the checks here use only integer arithmetic, without tables. Traces, outputs, HTTP and dumps all use this module.
+//! Converting twice does not find a flipped bit in a table of digits, powers or dates, because both conversions would read it. So a
+//! conversion uses no table, or a library converts and integer arithmetic checks the result. Traces, outputs, HTTP and dumps all use this module.
 //!
 //! A failed check is not an error in the input, which a caller might skip. It [stops the process](on_damage).
 
@@ -9,7 +9,8 @@ pub(crate) mod calendar;
 mod digits;
 mod floats;
 
-pub use digits::append_int;
+pub use digits::{Sink, append_int};
+pub(crate) use digits::{append_fraction, append_unsigned};
 pub use floats::is_nearest_quotient;
 
 use pasc_vm::Float;
@@ -41,8 +42,13 @@ pub(crate) fn damaged(what: &str) -> ! {
 }
 
 /// Like `str::parse`.
-#[inline]
+#[inline(always)]
 pub fn int(text: &str) -> Option<i64> {
+    digits::short_int(text.as_bytes()).or_else(|| any_int(text))
+}
+
+#[inline(never)]
+fn any_int(text: &str) -> Option<i64> {
     text.parse()
         .ok()
         .inspect(|int: &i64| confirm(spells(text, *int < 0, int.unsigned_abs())))
@@ -63,43 +69,6 @@ pub fn to_text(json: impl Into<Json>) -> String {
     text
 }
 
-/// Appends an integer.
-#[inline]
-pub fn push_int(int: i64, out: &mut String) {
-    put_int(int, out);
-}
-
-#[inline]
-pub(crate) fn put_int(int: i64, out: &mut impl Sink) {
-    out.put(int_text(int, &mut itoa::Buffer::new()));
-}
-
-#[inline]
-pub(crate) fn int_text(int: i64, buffer: &mut itoa::Buffer) -> &str {
-    let text = buffer.format(int);
-    confirm(spells(text, int < 0, int.unsigned_abs()));
-    text
-}
-
-/// A buffer of text or of bytes.
-pub trait Sink {
-    fn put(&mut self, text: &str);
-}
-
-impl Sink for String {
-    #[inline]
-    fn put(&mut self, text: &str) {
-        self.push_str(text);
-    }
-}
-
-impl Sink for Vec<u8> {
-    #[inline]
-    fn put(&mut self, text: &str) {
-        self.extend_from_slice(text.as_bytes());
-    }
-}
-
 /// Whether a text is this integer. It may have a `+` and leading zeros.
 #[inline]
 fn spells(text: &str, is_negative: bool, size: u64) -> bool {
@@ -112,18 +81,6 @@ fn spells(text: &str, is_negative: bool, size: u64) -> bool {
         value.wrapping_mul(10).wrapping_add(u64::from(digit ^ b'0'))
     });
     value == size && (has_minus == is_negative || size == 0)
-}
-
-/// Whether the digits of a text, without its points and commas, have this value.
-#[inline]
-pub(crate) fn has_digits(text: &[u8], size: u64) -> bool {
-    // From the back, so that this is not the same calculation again.
-    let digits = text.iter().rev().filter(|byte| **byte >= b'0');
-    let (value, _) = digits.fold((0_u64, 1_u64), |(value, unit), digit| {
-        let term = unit.wrapping_mul(u64::from(digit ^ b'0'));
-        (value.wrapping_add(term), unit.wrapping_mul(10))
-    });
-    value == size
 }
 
 /// Like [`Float::parse`].

@@ -4,7 +4,7 @@
 //! size. Records mostly have the same keys as the one before, so that is tried first.
 
 use super::spellings::{Clash, FirstSpelling, Signature};
-use crate::records::fields::{Fields, Parts, first_word};
+use crate::records::fields::{Fields, Key, Parts};
 use crate::spelling::{cited, names};
 use std::collections::{HashMap, HashSet};
 use std::num::NonZeroUsize;
@@ -58,8 +58,7 @@ struct Slot {
 }
 
 struct Learned {
-    key: Box<[u8]>,
-    first_word: u64,
+    key: Key,
     matches: Matches,
 }
 
@@ -79,8 +78,8 @@ pub(super) struct Binding {
     by_key: HashMap<Box<[u8]>, usize, foldhash::fast::RandomState>,
     /// The key that was last seen at each place in an object.
     recent: Vec<usize>,
-    /// For each place, the slot that its member has filled. It is empty unless the last two records had the same keys.
-    shape: Vec<Option<usize>>,
+    /// For each place, its key and the slot that its member has filled. It is empty unless the last two records had the same keys.
+    shape: Vec<(Key, Option<usize>)>,
     /// Some names of the present file that match nothing.
     pub(super) unused: HashSet<String, foldhash::fast::RandomState>,
 }
@@ -142,17 +141,17 @@ impl Binding {
     /// Returns false if the object does not have the keys of the last one.
     #[inline(never)]
     fn bind_shape(&mut self, parts: Parts) -> bool {
-        let mut members = parts.indexes();
-        for (slot, recent) in self.shape.iter().zip(&self.recent) {
-            let is_same = |member: &usize| self.learned[*recent].is_key_of(parts, *member);
-            let Some(member) = members.next().filter(is_same) else {
+        let mut member = 0;
+        for (key, slot) in &self.shape {
+            let Some(next) = parts.skip_key(member, key) else {
                 return false;
             };
             if let Some(slot) = slot {
                 self.slots[*slot].member = member;
             }
+            member = next;
         }
-        members.next().is_none()
+        member == parts.nodes.len()
     }
 
     #[inline(never)]
@@ -201,7 +200,7 @@ impl Binding {
         for (place, member) in parts.indexes().enumerate() {
             let recent = self.recent.get(place).map(|index| &self.learned[*index]);
             self.is_contested |= match recent {
-                Some(recent) if recent.is_key_of(parts, member) => {
+                Some(recent) if parts.skip_key(member, &recent.key).is_some() => {
                     recent.matches.offer(member, &mut self.slots)
                 }
                 _ => {
@@ -211,12 +210,12 @@ impl Binding {
             };
         }
         if has_same_keys && !self.is_contested {
-            let slot_of = |(member, recent): (usize, &usize)| {
-                let &(slot, _) = self.learned[*recent].matches.wanted.first()?;
-                (self.slots[slot].member == member).then_some(slot)
-            };
-            self.shape
-                .extend(parts.indexes().zip(&self.recent).map(slot_of));
+            for (member, recent) in parts.indexes().zip(&self.recent) {
+                let Learned { key, matches } = &self.learned[*recent];
+                let slot = matches.wanted.first().map(|(slot, _)| *slot);
+                let filled = slot.filter(|slot| self.slots[*slot].member == member);
+                self.shape.push((key.clone(), filled));
+            }
         }
     }
 
@@ -250,8 +249,7 @@ impl Binding {
         let index = self.learned.len();
         self.by_key.insert(key.into(), index);
         self.learned.push(Learned {
-            key: key.into(),
-            first_word: first_word(key),
+            key: Key::new(key),
             matches,
         });
         index
@@ -323,13 +321,6 @@ impl Binding {
             self.is_contested = false;
         }
         Ok(())
-    }
-}
-
-impl Learned {
-    #[inline]
-    fn is_key_of(&self, parts: Parts, member: usize) -> bool {
-        parts.has_key(member, &self.key, self.first_word)
     }
 }
 

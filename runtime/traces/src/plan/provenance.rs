@@ -1,6 +1,6 @@
 //! Where a record came from. `--column FIELD=@line` and the like pass that on to a handler.
 
-use crate::numbers::push_int;
+use crate::numbers::append_int;
 
 /// What a reader knows about a record, besides its fields.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -36,7 +36,7 @@ pub struct Provenance {
 impl Provenance {
     pub fn start_record(&mut self, line: u64, text: &[u8]) {
         self.line.clear();
-        push_int(line.cast_signed(), &mut self.line);
+        append_int(line.cast_signed(), &mut self.line);
         self.text.clear();
         self.text += &String::from_utf8_lossy(text);
     }

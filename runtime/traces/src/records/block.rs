@@ -34,12 +34,9 @@ impl Block {
     #[inline]
     pub(super) fn string_stops(self) -> u32 {
         const LAST_CONTROL: u8 = 0x1f;
-        self.equal_to(b'"') | self.equal_to(b'\\') | self.at_most(LAST_CONTROL)
-    }
-
-    #[inline]
-    fn at_most(self, byte: u8) -> u32 {
-        self.0.min(u8x16::splat(byte)).simd_eq(self.0).to_bitmask()
+        let is = |byte| self.0.simd_eq(u8x16::splat(byte));
+        let is_control = self.0.min(u8x16::splat(LAST_CONTROL)).simd_eq(self.0);
+        (is(b'"') | is(b'\\') | is_control).to_bitmask()
     }
 }
 

@@ -241,21 +241,19 @@ impl<'r, 't> Parts<'r, 't> {
         Verbatim::of_json(self.text.get(node.value.clone())?, node.is_plain_string)
     }
 
-    /// Whether a member has this key, as it is written. `start` is the key's [`first_word`].
-    #[inline]
-    pub(crate) fn has_key(self, index: usize, key: &[u8], start: u64) -> bool {
-        let written = self.nodes[index].key.clone();
-        let bytes = self.text.as_bytes();
-        match (
-            key.len(),
-            bytes.get(written.start..).and_then(<[u8]>::first_chunk),
-        ) {
-            (length @ 1..=8, Some(word)) => {
-                written.len() == length
-                    && (u64::from_le_bytes(*word) ^ start) << (64 - 8 * length) == 0
-            }
-            _ => bytes.get(written) == Some(key),
-        }
+    /// The index of the next member, if this one has the key.
+    #[inline(always)]
+    pub(crate) fn skip_key(self, index: usize, key: &Key) -> Option<usize> {
+        let node = self.nodes.get(index)?;
+        let rest = self.text.as_bytes().get(node.key.start..)?;
+        let is_same = node.key.end - node.key.start == key.bytes.len()
+            && match rest.first_chunk() {
+                Some(start) if key.bytes.len() <= Key::START_BYTES => {
+                    u128::from_le_bytes(*start) & key.mask == key.start
+                }
+                _ => rest.starts_with(&key.bytes),
+            };
+        is_same.then_some(index + 1 + node.parts)
     }
 
     /// With its escapes.
@@ -278,10 +276,24 @@ impl<'r, 't> Parts<'r, 't> {
     }
 }
 
-/// Up to eight bytes of a key. Most keys have no more, and so are compared without a call.
-pub(crate) fn first_word(key: &[u8]) -> u64 {
-    let start = key.iter().take(8);
-    start
-        .rev()
-        .fold(0, |word, byte| word << 8 | u64::from(*byte))
+/// A key of an object, as it is written. Most keys are short, and so are compared without a call.
+#[derive(Clone)]
+pub(crate) struct Key {
+    bytes: Box<[u8]>,
+    /// The first bytes, and the bits that they take.
+    start: u128,
+    mask: u128,
+}
+
+impl Key {
+    const START_BYTES: usize = size_of::<u128>();
+
+    pub(crate) fn new(bytes: &[u8]) -> Key {
+        let start = bytes.iter().take(Key::START_BYTES).rev();
+        Key {
+            bytes: bytes.into(),
+            mask: !u128::MAX.unbounded_shl(8 * start.len() as u32),
+            start: start.fold(0, |word, byte| word << 8 | u128::from(*byte)),
+        }
+    }
 }

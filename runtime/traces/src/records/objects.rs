@@ -3,6 +3,7 @@
 //! Only the current object is in memory, whatever the layout. Valid JSON is read by its grammar alone. Indentation
 //! matters only after a syntax error, to find where the malformed object ends and the next one starts.
 
+use super::scan::Object;
 use crate::bytes::window::{Peek, Window};
 use crate::notation::parse::{self, SyntaxError};
 use crate::phrase;
@@ -142,9 +143,14 @@ impl Objects {
         self.state = State::Opened;
     }
 
-    /// Skips a valid value that the caller has parsed.
-    pub fn skip_value(&mut self, length: usize) {
-        self.window.skip(length);
+    /// Skips an object that the caller has scanned.
+    #[inline]
+    pub fn skip_object(&mut self, object: &Object) {
+        if object.may_have_breaks {
+            self.window.skip(object.length);
+        } else {
+            self.window.skip_in_line(object.length);
+        }
         if self.state == State::AfterError {
             self.state = State::AfterElement;
         }

@@ -28,6 +28,7 @@ pub struct Object {
     pub length: usize,
     /// The index of the node of its last member.
     pub last_member: Option<usize>,
+    pub(super) may_have_breaks: bool,
 }
 
 /// Fills `nodes` with the parts of the object that `bytes` start with. The caller checks that they are UTF-8.
@@ -38,6 +39,7 @@ pub fn object(bytes: &[u8], nodes: &mut Vec<Node>) -> Option<Object> {
         nodes,
         members: 0,
         last_member: None,
+        may_have_breaks: false,
     };
     let (start, b'{') = scanner.token(0)? else {
         return None;
@@ -45,6 +47,7 @@ pub fn object(bytes: &[u8], nodes: &mut Vec<Node>) -> Option<Object> {
     Some(Object {
         length: scanner.object(start, 0)?,
         last_member: scanner.last_member,
+        may_have_breaks: scanner.may_have_breaks,
     })
 }
 
@@ -55,15 +58,26 @@ struct Scanner<'s> {
     /// Those of the outermost object so far.
     members: usize,
     last_member: Option<usize>,
+    may_have_breaks: bool,
 }
 
 impl Scanner<'_> {
     /// The next byte that is not white space, after its offset.
-    #[inline]
-    fn token(&self, mut at: usize) -> Option<(usize, u8)> {
+    #[inline(always)]
+    fn token(&mut self, at: usize) -> Option<(usize, u8)> {
+        match *self.bytes.get(at)? {
+            b' ' if let Some(&byte @ b'!'..) = self.bytes.get(at + 1) => Some((at + 1, byte)),
+            ..=b' ' => self.token_after_space(at),
+            byte => Some((at, byte)),
+        }
+    }
+
+    #[inline(never)]
+    fn token_after_space(&mut self, mut at: usize) -> Option<(usize, u8)> {
+        self.may_have_breaks = true;
         loop {
             let byte = *self.bytes.get(at)?;
-            if byte > b' ' || !matches!(byte, b' ' | b'\n' | b'\t' | b'\r') {
+            if !matches!(byte, b' ' | b'\n' | b'\t' | b'\r') {
                 return Some((at, byte));
             }
             at += 1;
@@ -142,6 +156,7 @@ impl Scanner<'_> {
         Some(end)
     }
 
+    #[inline(never)]
     fn container(&mut self, key: Range<usize>, start: usize, depth: usize) -> Option<usize> {
         let index = self.nodes.len();
         self.nodes.push(Node {
@@ -169,7 +184,8 @@ impl Scanner<'_> {
 
     /// Takes a value of any size and depth.
     #[cold]
-    fn skip_value(&self, start: usize) -> Option<usize> {
+    fn skip_value(&mut self, start: usize) -> Option<usize> {
+        self.may_have_breaks = true;
         let parser = serde_json::Deserializer::from_slice(&self.bytes[start..]);
         let mut values = parser.into_iter::<IgnoredAny>();
         values.next()?.ok()?;
@@ -179,6 +195,18 @@ impl Scanner<'_> {
     /// Also tells whether the string is free of escapes.
     #[inline(always)]
     fn string(&self, start: usize) -> Option<(usize, bool)> {
+        // Most strings end within one block.
+        if let Some(block) = self.bytes.get(start + 1..start + 1 + BLOCK_BYTES) {
+            let length = Block::of(block).string_stops().trailing_zeros() as usize;
+            if block.get(length) == Some(&b'"') {
+                return Some((start + length + 2, true));
+            }
+        }
+        self.any_string(start)
+    }
+
+    #[inline(never)]
+    fn any_string(&self, start: usize) -> Option<(usize, bool)> {
         let mut at = start + 1;
         let mut is_plain = true;
         loop {
@@ -196,7 +224,7 @@ impl Scanner<'_> {
         }
     }
 
-    #[inline]
+    #[inline(always)]
     fn word<const LENGTH: usize>(&self, start: usize, word: &[u8; LENGTH]) -> Option<usize> {
         (self.bytes[start..].first_chunk() == Some(word)).then_some(start + LENGTH)
     }
@@ -219,7 +247,7 @@ impl Scanner<'_> {
     }
 
     /// Takes at least one.
-    #[inline]
+    #[inline(always)]
     fn digits(&self, start: usize) -> Option<usize> {
         let mut rest = self.bytes[start..].iter();
         let count = rest.position(|byte| !byte.is_ascii_digit())?;

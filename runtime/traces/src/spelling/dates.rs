@@ -2,7 +2,7 @@
 
 use super::times::{self, DateOrder};
 use super::{Spelling, Unreadable};
-use crate::numbers::{self, calendar, push_int};
+use crate::numbers::{self, append_int, calendar};
 use jiff::civil;
 use pasc_vm::types::{Type, TypeTable};
 
@@ -36,7 +36,7 @@ pub(crate) fn valid(date: Date) -> Option<Date> {
 pub(crate) fn write([year, month, day]: Date, out: &mut String) {
     let start = out.len();
     // The leading 1 keeps the zeros after it.
-    push_int(((10_000 + year) * 100 + month) * 100 + day, out);
+    append_int(((10_000 + year) * 100 + month) * 100 + day, out);
     out.remove(start);
     out.insert(start + 4, '-');
     out.insert(start + 7, '-');

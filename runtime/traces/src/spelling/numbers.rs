@@ -342,27 +342,12 @@ pub fn write_decimal(whole: i64, fraction: i64, places: u32, out: &mut impl Sink
         return None;
     }
     if whole < 0 || fraction < 0 {
-        out.put("-");
+        out.put_ascii(b'-'.into(), 1);
     }
-    numbers::put_int(size.cast_signed(), out);
-    // The leading 1 keeps the zeros after it.
-    let mut digits = DECIMAL_ONE + units;
-    let mut spare = DECIMAL_PLACES.saturating_sub(places);
-    let mut drop_zeros = |count: u32, scale: u64| {
-        if count <= spare && digits.is_multiple_of(scale) {
-            digits /= scale;
-            spare -= count;
-        }
-    };
-    // With constants, these need no division.
-    drop_zeros(16, const { 10_u64.pow(16) });
-    drop_zeros(8, const { 10_u64.pow(8) });
-    drop_zeros(4, 10_000);
-    drop_zeros(2, 100);
-    drop_zeros(1, 10);
-    if digits > 1 {
-        out.put(".");
-        out.put(&numbers::int_text(digits.cast_signed(), &mut itoa::Buffer::new())[1..]);
+    numbers::append_unsigned(size, out);
+    if units != 0 || places != 0 {
+        out.put_ascii(b'.'.into(), 1);
+        numbers::append_fraction(units, places.min(DECIMAL_PLACES), out);
     }
     Some(())
 }

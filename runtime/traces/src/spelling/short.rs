@@ -63,7 +63,6 @@ impl Short {
         if mark.is_none() {
             (whole, scale, start) = (digits, 1, text.len());
         }
-        confirm(numbers::has_digits(text, digits));
         Some(Short {
             is_negative,
             digits,

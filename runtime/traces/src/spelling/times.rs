@@ -4,7 +4,7 @@
 
 use super::numbers::{split_digits, write_decimal};
 use super::{Spelling, Unreadable};
-use crate::numbers::{calendar, confirm, push_int};
+use crate::numbers::{append_int, calendar, confirm};
 pub use crate::time::span;
 use jiff::SignedDuration;
 use jiff::civil::{self, Date, DateTime};
@@ -475,7 +475,7 @@ pub fn write(micros: i64, form: Durations, out: &mut String) {
         Durations::Time if write_time(micros, out).is_some() => {}
         Durations::Time | Durations::Length => write_length(micros, out),
         Durations::Seconds => write_seconds(micros, out),
-        Durations::Micros => push_int(micros, out),
+        Durations::Micros => append_int(micros, out),
     }
 }
 
@@ -513,7 +513,7 @@ fn write_length(micros: i64, out: &mut String) {
         } else {
             (micros, "us")
         };
-        push_int(count, out);
+        append_int(count, out);
         return out.push_str(unit);
     }
     let start = out.len();
@@ -527,7 +527,7 @@ fn write_length(micros: i64, out: &mut String) {
         ('m', 60 * SECOND),
     ] {
         if rest / size != 0 {
-            push_int((rest / size).abs(), out);
+            append_int((rest / size).abs(), out);
             out.push(unit);
         }
         rest %= size;

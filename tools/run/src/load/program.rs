@@ -56,6 +56,8 @@ pub enum Loaded {
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Build {
     Optimised,
+    /// Optimised, and for one run on files.
+    ForRun,
     Unoptimised,
 }
 
@@ -63,6 +65,7 @@ impl Build {
     fn options(self, keeps_debug: bool) -> Options {
         let mut options = Options {
             unoptimised: self == Build::Unoptimised,
+            is_for_run: self == Build::ForRun,
             ..Options::default()
         };
         options.extras.debug = keeps_debug;
@@ -242,14 +245,14 @@ fn program_and_source(path: &Path, build: Build) -> Result<(Program, Option<Sour
             Ok((*program, None))
         }
         Loaded::Source(source) => {
-            let Some(builtins) = builtin::provider(path).filter(|_| build == Build::Optimised)
+            let Some(builtins) = builtin::provider(path).filter(|_| build != Build::Unoptimised)
             else {
                 return compiled(path, source, build, true);
             };
             if let Some(program) = builtins.cached(&source) {
                 return Ok((program, Some(source)));
             }
-            let (program, source) = compiled(path, source, build, true)?;
+            let (program, source) = compiled(path, source, Build::Optimised, true)?;
             source.iter().for_each(|it| builtins.cache(it, &program));
             Ok((program, source))
         }

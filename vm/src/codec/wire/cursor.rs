@@ -54,6 +54,22 @@ impl<'b> Cursor<'b> {
         allowed.then_some(bytes)
     }
 
+    /// Takes a text of 1 to 16 bytes in ASCII, without a branch on its length. Returns those as a number, and their count.
+    #[inline(always)]
+    pub(super) fn short_text(&mut self) -> Option<(u128, u64)> {
+        let (count, rest) = self.rest.split_first_chunk::<4>()?;
+        let bytes = rest.first_chunk::<16>().filter(|_| !cfg!(pasc_probe))?;
+        let length @ 1..=16 = u32::from_le_bytes(*count) else {
+            return None;
+        };
+        let bits = u128::from_le_bytes(*bytes) & u128::MAX >> (128 - 8 * length);
+        if bits & u128::from_le_bytes([0x80; 16]) != 0 {
+            return None;
+        }
+        self.rest = &rest[length as usize..];
+        Some((bits, length.into()))
+    }
+
     /// The number of a variant.
     pub(super) fn variant(&mut self, types: &TypeTable, ty: TypeId) -> Option<usize> {
         let variant = usize::from(*self.take(1)?.first()?);

@@ -55,6 +55,13 @@ fn decode_value(
         kind @ (Kind::Bytes | Kind::Text | Kind::Address) => {
             bytes::new(memory, cursor.string(kind).ok_or(REFUSED)?)?
         }
+        Kind::InPlace
+            if place & LANE != 0
+                && let Some(count) = types.integers_of(ty) =>
+        {
+            memory.charge(1)?;
+            return decode_integers(memory, (place ^ LANE) as usize, count, cursor);
+        }
         _ => return decode_into(memory, types, ty, place, cursor),
     };
     memory.charge(1)?;
@@ -169,12 +176,15 @@ fn decode_parts(
         let word = start.wrapping_add(slot.offset as usize);
         index += slot.together();
         match slot.kind {
-            Kind::Int => {
-                memory.charge(slot.together() as u64)?;
-                let ints = cursor.take(8 * slot.together()).ok_or(REFUSED)?;
-                for (index, int) in ints.as_chunks::<8>().0.iter().enumerate() {
-                    put(memory, word.wrapping_add(index), u64::from_le_bytes(*int))?;
-                }
+            Kind::Int => decode_integers(memory, word, slot.together(), cursor)?,
+            Kind::InPlace if let Some(count) = types.integers_of(slot.ty) => {
+                memory.charge(1)?;
+                decode_integers(memory, word, count, cursor)?;
+            }
+            Kind::Text if let Some((bits, length)) = cursor.short_text() => {
+                memory.charge(1)?;
+                let reference = bytes::of_bits(memory, bits, length)?;
+                put(memory, word, reference)?;
             }
             Kind::Bytes | Kind::Text | Kind::Address => {
                 memory.charge(1)?;
@@ -188,6 +198,22 @@ fn decode_parts(
             }
             _ => decode_slot(memory, types, slot, place, cursor)?,
         }
+    }
+    Ok(())
+}
+
+/// Decodes integers into the arena, from this index on.
+#[inline(always)]
+fn decode_integers(
+    memory: &mut Memory<impl Role>,
+    start: usize,
+    count: usize,
+    cursor: &mut Cursor,
+) -> Result<(), Stop> {
+    memory.charge(count as u64)?;
+    let ints = cursor.take(8 * count).ok_or(REFUSED)?;
+    for (index, int) in ints.as_chunks::<8>().0.iter().enumerate() {
+        put(memory, start.wrapping_add(index), u64::from_le_bytes(*int))?;
     }
     Ok(())
 }

@@ -120,14 +120,10 @@ fn encode_parts(
         index += slot.together();
         let place = at(value, u64::from(slot.offset));
         match slot.kind {
-            Kind::Int => {
-                let count = slot.together() as u64;
-                memory.charge(count)?;
-                check_room(out, 8 * count, end)?;
-                for index in 0..count {
-                    let int = memory.read(at(place, index))?;
-                    out.extend_from_slice(&int.to_le_bytes());
-                }
+            Kind::Int => encode_integers(memory, place, slot.together(), out, end)?,
+            Kind::InPlace if let Some(count) = types.integers_of(slot.ty) => {
+                memory.charge(1)?;
+                encode_integers(memory, place, count, out, end)?;
             }
             Kind::Bytes | Kind::Text | Kind::Address => {
                 memory.charge(1)?;
@@ -136,6 +132,23 @@ fn encode_parts(
             }
             _ => encode_slot(memory, types, slot, value, out, end)?,
         }
+    }
+    Ok(())
+}
+
+#[inline(always)]
+fn encode_integers(
+    memory: &mut Memory<impl Role>,
+    place: u64,
+    count: usize,
+    out: &mut Vec<u8>,
+    end: u64,
+) -> Result<(), Stop> {
+    memory.charge(count as u64)?;
+    check_room(out, 8 * count as u64, end)?;
+    for index in 0..count as u64 {
+        let int = memory.read(at(place, index))?;
+        out.extend_from_slice(&int.to_le_bytes());
     }
     Ok(())
 }

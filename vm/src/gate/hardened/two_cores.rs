@@ -47,6 +47,11 @@ impl<'s> Solo<'s> {
         }
     }
 
+    /// The words of both state copies.
+    pub(crate) fn words(&self) -> [&'s [u64]; 2] {
+        [self.own.words(), self.other.words()]
+    }
+
     /// The lane has the role `First`, which differs from `Second` only in what fault injection calls it.
     fn run(mut self, input: &Input) -> Run {
         (self.handle(black_box(input)), self.path)

@@ -177,7 +177,9 @@ impl<R: Role> Step<'_, '_, R> {
         if !(1..=MAX_ADDRESS_BYTES as u64).contains(&lengths[1]) {
             return Err(Stop::error(ErrorCode::BadAddress));
         }
-        let number = memory.read(SENT)?.wrapping_add(outbox.len() as u64 + 1);
+        let number = memory
+            .read_written(SENT)?
+            .wrapping_add(outbox.len() as u64 + 1);
         let numbers = [types.fingerprint(record), constants.incarnation, number];
         let start = outbox.open(numbers, lengths.map(|length| length as usize));
         bytes::read_known(

@@ -4,9 +4,9 @@ use super::{Step, type_of};
 use crate::base::error::{ErrorCode, Stop};
 use crate::memory::{Memory, Role};
 use crate::program::instructions::Word;
-use crate::program::types::{Kind, TypeId, TypeTable};
+use crate::program::types::{TypeId, TypeTable};
+use crate::values;
 use crate::values::map::{self, MapType};
-use crate::values::{self, growing};
 
 impl<R: Role> Step<'_, '_, R> {
     /// The entry with the key, 0 if there is none.
@@ -142,12 +142,7 @@ fn remember(
     (map, key): (u64, u64),
     entry: u64,
 ) -> Result<u64, Stop> {
-    let lasts = match parts.key_kind {
-        Kind::Int | Kind::Bool | Kind::Float => true,
-        Kind::Bytes | Kind::Text | Kind::Address => growing::is_settled(memory, key)?,
-        Kind::Container | Kind::InPlace => false,
-    };
-    if lasts {
+    if map::keeps_meaning(memory, parts, key)? {
         memory.work.local.recent.set(ty.0 as usize, map, key, entry);
     }
     Ok(entry)

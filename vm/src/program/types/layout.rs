@@ -157,6 +157,15 @@ impl TypeTable {
         matches!(self.get(id), Some(Type::Record { .. } | Type::Tuple { .. }))
     }
 
+    /// The number of parts, if the type is a record or tuple of nothing but integers, such as `Decimal`.
+    #[inline]
+    pub(crate) fn integers_of(&self, id: TypeId) -> Option<usize> {
+        let parts = self.walk(id);
+        let first = parts.first()?;
+        touch(first);
+        (first.run as usize == parts.len() && self.is_flat(id)).then_some(parts.len())
+    }
+
     /// Whether the type is a record or tuple with words of its own and without parts inside parts.
     #[inline]
     pub(crate) fn is_flat(&self, id: TypeId) -> bool {

@@ -147,7 +147,7 @@ pub(super) fn link_after(
 /// Links a new entry after all others.
 #[inline(always)]
 pub(super) fn link_last(memory: &mut Memory<impl Role>, map: u64, entry: u64) -> Result<(), Stop> {
-    let ends = memory.read(at(map, 1))?;
+    let ends = memory.read_written(at(map, 1))?;
     let last = high(ends);
     memory.write(at(entry, 1), pair(last, 0))?;
     if last == 0 {

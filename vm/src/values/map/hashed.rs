@@ -1,7 +1,7 @@
 //! The index of a `map` or `set`: a keyed hash table.
 //!
 //! The table grows by linear hashing: an insertion splits at most two buckets, so no single message pays for a whole rehash.
-//! Reading, inserting and removing cost the same whatever the size.
+//! Reading, inserting and removing cost the same whatever the size. In a run, where a pause does no harm, it can also [`grow_in_bulk`].
 //!
 //! | word | content |
 //! | --- | --- |
@@ -12,6 +12,7 @@
 //! A bucket is half a word: the address of the first entry of its chain.
 
 use super::entry::{MapType, first_entry, len, link_last, nth_by_walking};
+use super::index::grow_in_bulk;
 use crate::base::barrier::keep_loop;
 use crate::base::error::Stop;
 use crate::base::seeded::SplitMix64;
@@ -27,7 +28,9 @@ pub(super) const SEGMENT: u64 = 512;
 /// How many entries a map may have before it gets a second bucket.
 const ONE_BUCKET: u64 = 8;
 /// The entries of a map with more buckets take over a megabyte, so most are not in the cache of a core.
-const CACHED_BUCKETS: u64 = 32_768;
+pub(super) const CACHED_BUCKETS: u64 = 32_768;
+/// The chains of this many buckets are fetched together. They lie in one segment.
+const PREFETCHED_BUCKETS: u64 = 4;
 
 /// What it costs in instructions to find a key. Large maps are not in the processor's cache.
 pub(super) const FIND_FUEL: u64 = 16;
@@ -139,9 +142,19 @@ fn follow_chain<R: Role>(
 /// Where the bucket of a hash lies.
 #[inline(always)]
 fn place_of(memory: &Memory<impl Role>, map: u64, hash: u64) -> Result<Place, Stop> {
-    match high(memory.read(map)?) {
+    place_among(memory, map, high(memory.read(map)?), hash)
+}
+
+#[inline(always)]
+fn place_among(
+    memory: &Memory<impl Role>,
+    map: u64,
+    buckets: u64,
+    hash: u64,
+) -> Result<Place, Stop> {
+    match buckets {
         0 | 1 => bucket_place(memory, map, 0, 1, 0),
-        buckets => {
+        _ => {
             let block = memory.read(at(map, 2))?;
             bucket_place(memory, map, block, buckets, bucket_of(hash, buckets))
         }
@@ -253,12 +266,23 @@ pub(super) fn find_or_insert<R: Role>(
     key: u64,
     make: impl FnOnce(&mut Memory<R>) -> Result<u64, Stop>,
 ) -> Result<(u64, bool), Stop> {
-    let found = look_up(memory, ty, map, key)?;
-    if found.entry != 0 {
-        return Ok((found.entry, false));
-    }
+    let hash = match memory.work.local.recent.miss(map, key) {
+        // The search that is left out keeps its cost.
+        Some(hash) => {
+            if ty.key_kind.is_reference() {
+                let length = bytes::len(memory, key)?;
+                memory.charge(length.div_ceil(8))?;
+            }
+            memory.charge(FIND_FUEL)?;
+            hash
+        }
+        None => match look_up(memory, ty, map, key)? {
+            Found { entry: 0, hash, .. } => hash,
+            Found { entry, .. } => return Ok((entry, false)),
+        },
+    };
     let entry = make(memory)?;
-    insert(memory, map, entry, found.hash)?;
+    insert(memory, map, entry, hash)?;
     Ok((entry, true))
 }
 
@@ -275,16 +299,18 @@ pub(super) fn insert(
     entry: u64,
     hash: u64,
 ) -> Result<(), Stop> {
-    let counts = memory.read(map)?;
+    memory.work.local.recent.forget_miss();
+    let counts = memory.read_written(map)?;
     let (entries, buckets) = (low(counts) + 1, high(counts).max(1));
-    let place = place_of(memory, map, hash)?;
+    let place = place_among(memory, map, buckets, hash)?;
     let chain = set_bucket(memory, place, entry)?;
     memory.write(entry, pair(chain, hash))?;
     link_last(memory, map, entry)?;
     memory.write(map, pair(entries, high(counts)))?;
-    if entries > buckets.max(ONE_BUCKET) {
-        grow(memory, map)?;
-        grow(memory, map)?;
+    if entries > buckets.max(ONE_BUCKET) && !grow_in_bulk(memory, map, buckets)? {
+        for buckets in buckets..entries.min(buckets + 2) {
+            grow(memory, map, entries, buckets)?;
+        }
     }
     Ok(())
 }
@@ -364,20 +390,18 @@ pub(super) fn free(memory: &mut Memory<impl Role>, map: u64) -> Result<(), Stop>
     heap::free(memory, low(block), high(block))
 }
 
-/// Adds a bucket if the map has fewer buckets than entries.
-fn grow(memory: &mut Memory<impl Role>, map: u64) -> Result<(), Stop> {
-    let counts = memory.read(map)?;
-    let (entries, buckets) = (low(counts), high(counts).max(1));
-    if entries <= ONE_BUCKET || buckets >= entries {
-        return Ok(());
+/// Adds a bucket to a map that has these numbers of entries and buckets.
+#[inline(always)]
+fn grow(memory: &mut Memory<impl Role>, map: u64, entries: u64, buckets: u64) -> Result<(), Stop> {
+    if buckets < 2 * SEGMENT || buckets.is_multiple_of(2 * SEGMENT) {
+        make_room(memory, map, buckets)?;
     }
-    make_room(memory, map, buckets)?;
     // The new bucket takes its entries from the one that held its hashes so far.
     let mask = (buckets + 1).next_power_of_two() - 1;
     let block = memory.read(at(map, 2))?;
     let from = bucket_place(memory, map, block, buckets + 1, buckets & (mask >> 1))?;
     let to = bucket_place(memory, map, block, buckets + 1, buckets)?;
-    if buckets > CACHED_BUCKETS {
+    if buckets > CACHED_BUCKETS && buckets.is_multiple_of(PREFETCHED_BUCKETS) {
         prefetch_chains(memory, map, block, buckets, buckets & (mask >> 1))?;
     }
     touch(&memory.work.fuel);
@@ -399,7 +423,7 @@ fn grow(memory: &mut Memory<impl Role>, map: u64) -> Result<(), Stop> {
     }
     set_bucket(memory, from, chains[0])?;
     set_bucket(memory, to, chains[1])?;
-    memory.write(map, pair(counts, buckets + 1))
+    memory.write(map, pair(entries, buckets + 1))
 }
 
 /// Buckets split in order, so the chains of the next ones can be fetched: the nearer, the further along.
@@ -411,20 +435,22 @@ fn prefetch_chains(
     buckets: u64,
     current: u64,
 ) -> Result<(), Stop> {
-    for (links, distance) in [9, 6, 3].into_iter().enumerate() {
-        let place = bucket_place(memory, map, block, buckets, current + distance)?;
-        let mut entry = low(memory.read(place.word)? >> place.shift);
-        for _ in 0..links {
-            if entry != 0 {
-                entry = low(memory.read(entry | space(map))?);
+    for (links, groups) in [3, 2, 1].into_iter().enumerate() {
+        let first = current + groups * PREFETCHED_BUCKETS;
+        let place = bucket_place(memory, map, block, buckets, first)?;
+        for bucket in 0..PREFETCHED_BUCKETS {
+            let mut entry = low(memory.guess(place.word + bucket / 2) >> (32 * (bucket % 2)));
+            for _ in 0..links {
+                entry = low(memory.guess(entry | space(map)));
             }
+            memory.prefetch_for_write(entry | space(map));
         }
-        memory.prefetch_for_write(entry | space(map));
     }
     Ok(())
 }
 
-/// Makes the bucket array large enough for bucket number `buckets`.
+/// Makes the bucket array large enough for bucket number `buckets`. One with segments needs this only at the start of a segment.
+#[inline(never)]
 fn make_room(memory: &mut Memory<impl Role>, map: u64, buckets: u64) -> Result<(), Stop> {
     let block = memory.read(at(map, 2))?;
     if buckets == 1 {
@@ -446,9 +472,6 @@ fn make_room(memory: &mut Memory<impl Role>, map: u64, buckets: u64) -> Result<(
         return memory.write(at(map, 2), pair(larger, room));
     }
     let segments = buckets / 2 / SEGMENT;
-    if !buckets.is_multiple_of(2 * SEGMENT) {
-        return Ok(());
-    }
     let (mut directory, mut room) = (array, size);
     if buckets == 2 * SEGMENT {
         (directory, room) = heap::alloc(memory, map, 2)?;

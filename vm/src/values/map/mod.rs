@@ -21,6 +21,7 @@ mod entry;
 mod hashed;
 mod index;
 mod ordered;
+mod prefetcher;
 #[cfg(pasc_threaded)]
 pub(crate) mod quick;
 
@@ -28,10 +29,12 @@ pub(crate) use entry::{MapType, first_entry, len, next_entry, previous_entry};
 pub(crate) use hashed::{hash_string, mix};
 pub(crate) use index::Index;
 pub(crate) use ordered::rank;
+pub use prefetcher::Prefetcher;
 
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::seeded::SplitMix64;
 use crate::memory::{LANE, Memory, Role, heap};
+use crate::program::types::Kind;
 use crate::values;
 
 /// The size in words of a header.
@@ -48,13 +51,34 @@ pub(crate) fn find(
     key: u64,
 ) -> Result<u64, Stop> {
     #[cfg(pasc_threaded)]
-    if let Some(entry) = quick::find(memory, ty, map, key) {
-        return Ok(entry);
+    match quick::find(memory, ty, map, key) {
+        Some(quick::Found::Entry(entry)) => return Ok(entry),
+        Some(quick::Found::Nothing { hash }) => {
+            if keeps_meaning(memory, ty, key)? {
+                memory.work.local.recent.note_miss(map, key, hash);
+            }
+            return Ok(0);
+        }
+        None => {}
     }
     match (map, ty.sorted) {
         (0, _) => Ok(0),
         (_, false) => hashed::find(memory, ty, map, key),
         (_, true) => ordered::find(memory, ty, map, key),
+    }
+}
+
+/// Whether the word of a key stands for the same value until the message ends.
+#[inline(always)]
+pub(crate) fn keeps_meaning(
+    memory: &Memory<impl Role>,
+    ty: MapType,
+    key: u64,
+) -> Result<bool, Stop> {
+    match ty.key_kind {
+        Kind::Int | Kind::Bool | Kind::Float => Ok(true),
+        Kind::Bytes | Kind::Text | Kind::Address => values::growing::is_settled(memory, key),
+        Kind::Container | Kind::InPlace => Ok(false),
     }
 }
 

@@ -12,27 +12,39 @@ use crate::values::halves::{high, low, space, whole};
 use crate::values::short;
 use crate::values::windows::WINDOW;
 
-/// The entry with this key, 0 if there is none.
+/// What a search has found.
+#[derive(Clone, Copy)]
+pub(crate) enum Found {
+    Entry(u64),
+    Nothing { hash: u64 },
+}
+
 #[inline(always)]
-pub(super) fn find(memory: &mut Memory<impl Role>, ty: MapType, map: u64, key: u64) -> Option<u64> {
-    let (entry, steps) = match ty.key_kind {
+pub(crate) fn find(
+    memory: &mut Memory<impl Role>,
+    ty: MapType,
+    map: u64,
+    key: u64,
+) -> Option<Found> {
+    let (found, steps) = match ty.key_kind {
         _ if ty.sorted || map == 0 => return None,
         Kind::Int if map & LANE != 0 => (find_lane_number(memory, map, key)?, 0),
         Kind::Int => (find_number(memory, map, key)?, 0),
         Kind::Bytes | Kind::Text | Kind::Address => {
             let (words, length) = short::string(memory, key)?;
-            let entry = if map & LANE == 0 {
+            let found = if map & LANE == 0 {
                 find_string(memory, map, words, length)?
             } else {
                 find_lane_string(memory, map, words, length)?
             };
             // The key is hashed, and compared if it is there.
-            (entry, words.len() as u64 * if entry == 0 { 1 } else { 2 })
+            let passes = 1 + u64::from(matches!(found, Found::Entry(_)));
+            (found, words.len() as u64 * passes)
         }
         _ => return None,
     };
     memory.work.fuel.pay(FIND_FUEL + steps)?;
-    Some(entry)
+    Some(found)
 }
 
 /// The entry after this one, 0 after the last.
@@ -47,17 +59,17 @@ pub(crate) fn next_entry(memory: &Memory<impl Role>, entry: u64) -> Option<u64> 
 }
 
 #[inline(never)]
-fn find_number(memory: &Memory<impl Role>, map: u64, key: u64) -> Option<u64> {
+fn find_number(memory: &Memory<impl Role>, map: u64, key: u64) -> Option<Found> {
     Table::<_, 0>(memory).with_number(map, key)
 }
 
 #[inline(never)]
-fn find_string(memory: &Memory<impl Role>, map: u64, words: &[u64], length: u64) -> Option<u64> {
+fn find_string(memory: &Memory<impl Role>, map: u64, words: &[u64], length: u64) -> Option<Found> {
     Table::<_, 0>(memory).with_string(map, words, length)
 }
 
 #[inline(never)]
-fn find_lane_number(memory: &Memory<impl Role>, map: u64, key: u64) -> Option<u64> {
+fn find_lane_number(memory: &Memory<impl Role>, map: u64, key: u64) -> Option<Found> {
     Table::<_, LANE>(memory).with_number(map, key)
 }
 
@@ -67,7 +79,7 @@ fn find_lane_string(
     map: u64,
     words: &[u64],
     length: u64,
-) -> Option<u64> {
+) -> Option<Found> {
     Table::<_, LANE>(memory).with_string(map, words, length)
 }
 
@@ -94,16 +106,18 @@ impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
     }
 
     #[inline(always)]
-    fn with_number(&self, map: u64, key: u64) -> Option<u64> {
+    fn with_number(&self, map: u64, key: u64) -> Option<Found> {
         let factor = self.0.peek_copies(HASH_KEY + 1)?;
-        let entry =
-            self.first_with_hash(map ^ SPACE, mix(self.0.peek_copies(HASH_KEY)?, key, factor))?;
-        (entry == 0 || self.word(at(entry, ENTRY_KEY.into()))? == key)
-            .then_some(whole(entry, SPACE))
+        let hash = mix(self.0.peek_copies(HASH_KEY)?, key, factor);
+        match self.first_with_hash(map ^ SPACE, hash)? {
+            Found::Entry(entry) if self.word(at(entry, ENTRY_KEY.into()))? != key => None,
+            Found::Entry(entry) => Some(Found::Entry(entry | SPACE)),
+            nothing => Some(nothing),
+        }
     }
 
     #[inline(always)]
-    fn with_string(&self, map: u64, words: &[u64], length: u64) -> Option<u64> {
+    fn with_string(&self, map: u64, words: &[u64], length: u64) -> Option<Found> {
         let factor = self.0.peek_copies(HASH_KEY + 1)?;
         let mut hash = mix(self.0.peek_copies(HASH_KEY)?, length, factor);
         let mut index = 0;
@@ -111,10 +125,10 @@ impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
         while let Some(word) = words.get(index as usize) {
             (hash, index) = (mix(hash, *word, factor), opaque(index + 1));
         }
-        let entry = self.first_with_hash(map ^ SPACE, hash)?;
-        if entry == 0 {
-            return Some(0);
-        }
+        let entry = match self.first_with_hash(map ^ SPACE, hash)? {
+            Found::Entry(entry) => entry,
+            nothing => return Some(nothing),
+        };
         let stored = self.word(at(entry, ENTRY_KEY.into()))? ^ SPACE;
         let header = self.word(stored)?;
         if low(header) != length || SPACE == LANE && header & WINDOW != 0 {
@@ -125,12 +139,12 @@ impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
                 return None;
             }
         }
-        Some(entry | SPACE)
+        Some(Found::Entry(entry | SPACE))
     }
 
-    /// The first entry whose key has this hash, 0 if there is none.
+    /// The first entry whose key has this hash.
     #[inline(always)]
-    fn first_with_hash(&self, map: u64, hash: u64) -> Option<u64> {
+    fn first_with_hash(&self, map: u64, hash: u64) -> Option<Found> {
         let hash = low(hash ^ hash >> 32);
         let buckets = high(self.word(map)?);
         let mut block = low(self.word(at(map, 2))?);
@@ -147,10 +161,10 @@ impl<R: Role, const SPACE: u64> Table<'_, '_, R, SPACE> {
             links = opaque(links + 1);
             let link = self.far_word(entry).filter(|_| links <= USUAL_LINKS)?;
             if high(link) == hash {
-                break;
+                return Some(Found::Entry(entry));
             }
             entry = low(link);
         }
-        Some(entry)
+        Some(Found::Nothing { hash })
     }
 }

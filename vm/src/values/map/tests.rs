@@ -13,7 +13,7 @@ use crate::program::abi::ROOT;
 use crate::program::host_value::Value;
 use crate::program::types::Field;
 use crate::program::types::{Type, TypeId, TypeTable};
-use crate::values::halves::low;
+use crate::values::halves::{high, low};
 use crate::values::{self, bytes, host};
 use indexmap::IndexMap;
 use proptest::prelude::*;
@@ -330,4 +330,110 @@ fn chains_stay_short() {
     });
     assert!(links < 2 * 4000, "{links} links to find each key once");
     assert!(longest < USUAL_LINKS / 2, "{longest}");
+}
+
+impl Bench {
+    fn buckets(&self) -> u64 {
+        let words = self.sides[0].copy.words();
+        high(words[words[PLACE as usize] as usize])
+    }
+
+    /// Looks each key up and then puts it, as `insert` does. Returns the fuel that this takes.
+    fn insert(&mut self, looked_up: &[&str], put: &[&str]) -> u64 {
+        let map = self.map;
+        on_both!(self, memory, types => {
+            let ty = MapType::of(types, map).unwrap();
+            let mut keys = IndexMap::new();
+            for key in looked_up.iter().chain(put) {
+                keys.insert(*key, bytes::new(memory, key.as_bytes()).unwrap());
+            }
+            for key in looked_up {
+                let root = memory.read(PLACE).unwrap();
+                find(memory, ty, root, keys[key]).unwrap();
+            }
+            let before = memory.work.fuel.left();
+            for key in put {
+                find_or_insert(memory, ty, PLACE, keys[key]).unwrap();
+            }
+            before - memory.work.fuel.left()
+        })
+    }
+}
+
+#[test]
+fn a_key_that_was_just_missing_is_added_once_and_at_its_usual_cost() {
+    let puts: [&[&str]; 4] = [&["a"], &["a", "a"], &["b", "a", "b"], &["a longer key"]];
+    for put in puts {
+        let [plain, after_miss] = [&[][..], &put[..1]].map(|looked_up| {
+            let mut bench = Bench::new();
+            bench.put("first", 0);
+            let fuel = bench.insert(looked_up, put);
+            bench.commit();
+            (fuel, bench.sides[0].copy.clone())
+        });
+        assert_eq!(plain, after_miss, "{put:?}");
+    }
+}
+
+#[test]
+fn a_large_map_grows_in_bulk_only_with_its_mark_and_keeps_every_key() {
+    const KEYS: i64 = 33_000;
+    let [linear, in_bulk] = [false, true].map(|has_mark| {
+        let mut bench = Bench::new();
+        for side in &mut bench.sides {
+            side.work.grows_in_bulk = has_mark;
+        }
+        for n in 0..KEYS {
+            bench.put(&format!("key {n}"), n);
+            if n % 1000 == 0 {
+                bench.commit();
+            }
+        }
+        bench.commit();
+        let buckets = bench.buckets();
+        assert!(
+            (0..KEYS)
+                .step_by(2)
+                .all(|n| bench.remove(&format!("key {n}")))
+        );
+        assert!(
+            (1..KEYS)
+                .step_by(2)
+                .all(|n| bench.put_inner(&format!("key {n}"), n, b""))
+        );
+        let value = bench.value();
+        bench.clear();
+        bench.commit();
+        (buckets, value)
+    });
+    assert_eq!((linear.0, in_bulk.0), (KEYS as u64, 4 << 15));
+    assert!(linear.1 == in_bulk.1);
+}
+
+#[test]
+fn the_prefetcher_finds_the_bucket_of_each_key() {
+    let mut bench = Bench::new();
+    let keys = Vec::from_iter((0..40_000).map(|n| "k".repeat(n % 19) + &n.to_string()));
+    for group in keys.chunks(1000) {
+        group.iter().for_each(|key| bench.put(key, 0));
+        bench.commit();
+    }
+    let map = bench.map;
+    for key in keys.iter().step_by(97) {
+        let wanted = on_both!(&mut bench, memory, types => {
+            let reference = bytes::new(memory, key.as_bytes()).unwrap();
+            let root = memory.read(PLACE).unwrap();
+            let entry = find(memory, MapType::of(types, map).unwrap(), root, reference).unwrap();
+            memory.work.local.recent.set(0, root, reference, entry);
+            entry
+        });
+        let Side { work, copy } = &bench.sides[0];
+        let words = copy.words();
+        let (prefetcher, spelling) = Prefetcher::of_last_input(&work.local, words).unwrap();
+        assert_eq!(spelling, key.as_bytes());
+        let bucket = prefetcher.bucket_of(words, &spelling).unwrap();
+        let first = low(words[bucket as usize / 2] >> (32 * (bucket % 2)));
+        let next = |entry: &u64| Some(low(words[*entry as usize])).filter(|next| *next != 0);
+        assert!(std::iter::successors(Some(first), next).any(|entry| entry == wanted));
+    }
 }

@@ -24,7 +24,10 @@ pub(super) fn both(
 ) -> Result<[Plan; 2], Failed> {
     let args = &both[0].args;
     let files = twice("an argument", |side| both[side].job.processes())?;
-    let build = args.optimise.build();
+    let build = match args.optimise.build() {
+        load::Build::Optimised => load::Build::ForRun,
+        other => other,
+    };
     let programs = files[0]
         .iter()
         .enumerate()

@@ -60,6 +60,7 @@ pub(super) fn compile(
 ) -> Result<Compiled, Vec<Diagnostic>> {
     pasc_lang::compile_with(source, || Options {
         unoptimised: !optimises,
+        is_for_run: false,
         tests: true,
         extras,
     })
