@@ -5,10 +5,10 @@ use crate::common::{Ran, assert_has, command, file, folder};
 use std::io::Write;
 use std::process::{Child, Stdio};
 
-/// An `int` is printed without a table, but the digits of a `duration` come from one.
-const PROGRAM: &str =
-    "message Pay { cents: int, price: float, wait: duration }\non Pay(m) { reply m }\n";
-const BODY: &str = r#"{"cents": 4300, "price": 19.99, "wait": "43s"}"#;
+/// An `int` and a length of time are printed without a table, but the digits of a point in time come from one.
+const PROGRAM: &str = "message Pay { cents: int, price: float, wait: duration, due: duration }\non Pay(m) { reply m }\n";
+const BODY: &str =
+    r#"{"cents": 4300, "price": 19.99, "wait": "43s", "due": "2030-01-01T00:00:43Z"}"#;
 
 fn start(name: &str, options: &[&str]) -> Child {
     let program = file(&folder(name), "echo.pasc", PROGRAM);
