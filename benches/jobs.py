@@ -19,7 +19,7 @@ import subprocess
 import sys
 import tempfile
 import time
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from pathlib import Path
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -44,6 +44,11 @@ on Row(m) when m.key % 7 != 0 {
 }
 on timer idle(key) { rows[key] += 10 }
 on end { for key, count in rows { send "report", Total { key, rows: count } } }
+"""
+ENTRIES = """use std.date
+use std.decimal
+message Entry { date: Date, amount: Decimal, party: text }
+on Entry(m) { reply m }
 """
 JOB = '[input.rows]\nfile = "in/*.csv"\nas = "Row"\n[output.Total]\nfile = "totals.csv"\n'
 
@@ -128,7 +133,27 @@ def many_keys(parent: Path) -> Path:
     return folder
 
 
-FAULT_JOBS = {
+def in_format(folder: Path, name: str, keys: str, result: str = "out.csv") -> Path:
+    """A job that passes the entries in one file on to another. It has the first as XML, and as OFX."""
+    folder.mkdir(parents=True, exist_ok=True)
+    (folder / "main.pasc").write_text(ENTRIES)
+    pasc(folder, "build", "main.pasc")
+    rows = [(f"2030-01-{row % 28 + 1:02}", f"{(row * 7919 % 20011 - 9000) / 100:.2f}", f"shop {row % 97}") for row in range(500)]
+    xml = (f'<row date="{date}"><amount>{amount}</amount><party>{party} &amp; co</party></row>\n' for date, amount, party in rows)
+    (folder / "in.xml").write_text(f"<rows>\n{''.join(xml)}</rows>\n")
+    ofx = (f"<STMTTRN><DTPOSTED>{date.replace('-', '')}<TRNAMT>{amount}<NAME>{party}</STMTTRN>\n" for date, amount, party in rows)
+    (folder / "in.ofx").write_text(f"OFXHEADER:100\n<OFX><STMTRS>\n{''.join(ofx)}</STMTRS></OFX>\n")
+    job = f'program = "main.pascb"\n[input.rows]\nfile = "{name}"\nas = "Entry"\n{keys}\n[output.Entry]\nfile = "{result}"\n'
+    (folder / "pasc.toml").write_text(job)
+    return folder
+
+
+def from_workbook(parent: Path) -> Path:
+    pasc(in_format(parent, "in.ofx", "", "in.xlsx"), "run")
+    return in_format(parent, "in.xlsx", "")
+
+
+FAULT_JOBS: dict[str, tuple[Callable[[Path], Path], list[str]]] = {
     "billing": (billing, []),
     "daily": (daily, []),
     "overlap": (overlap, []),
@@ -136,6 +161,9 @@ FAULT_JOBS = {
     "verify": (history, ["--", "history", "verify"]),
     "long-on-one-core": (long_run, ["--", "--two-cores=false"]),
     "long-on-two-cores": (long_run, ["--", "--two-cores"]),
+    "from-workbook": (from_workbook, []),
+    "from-xml": (lambda folder: in_format(folder, "in.xml", 'records = "row"'), []),
+    "statement-to-workbook": (lambda folder: in_format(folder, "in.ofx", "", "out.xlsx"), []),
     "many-keys": (many_keys, ["--", "--two-cores=false"]),
 }
 

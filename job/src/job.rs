@@ -4,11 +4,17 @@ use crate::options::files::FileArgs;
 use crate::options::printing::{Format, OutputArgs, PrintArgs};
 use crate::options::table::TableArgs;
 use crate::options::{HistoryArgs, JobArgs};
+use crate::read::intake::command::{self, Command};
+use crate::state::history::Run;
 use pasc_console::exit::Failed;
 use pasc_console::links::resolved;
+use pasc_traces::json::hex;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::phrase;
 use pasc_traces::phrase::setting;
+use pasc_vm::Program;
+use sha2::{Digest, Sha256};
+use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -19,6 +25,8 @@ pub(crate) const RUN: &str = "{run}";
 pub struct Job {
     /// The job file, if there is one.
     pub file: Option<PathBuf>,
+    /// The folder for its inputs, state and results, if that is not the job file's.
+    pub data: Option<PathBuf>,
     /// `None` if all processes come from `--process`.
     pub program: Option<PathBuf>,
     pub args: JobArgs,
@@ -38,9 +46,14 @@ pub struct Job {
 pub struct Input {
     /// The line of its table in the job file.
     pub(crate) line: Option<usize>,
-    pub(crate) name: String,
+    pub name: String,
     /// At least one, unless the job has a state.
     pub files: Vec<PathBuf>,
+    /// The digest that each of them must have, if that is known.
+    pub sha256s: Vec<String>,
+    pub(crate) command: Option<Command>,
+    /// Set as long as its files are the outcomes of this job's runs, and not yet their results.
+    pub parts_of: Option<PathBuf>,
     /// The names and patterns that the job file has for it; none in a test.
     pub(crate) declared: Vec<String>,
     /// The names and patterns that have given these files, each with their number.
@@ -66,6 +79,7 @@ pub struct Output {
     pub args: PrintArgs,
     pub(crate) table: TableArgs,
     pub(crate) is_gzipped: bool,
+    pub(crate) is_workbook: bool,
     pub(crate) is_replaceable: bool,
 }
 
@@ -74,11 +88,15 @@ impl Job {
     pub fn of_options(program: Option<PathBuf>, files: Vec<PathBuf>, args: JobArgs) -> Job {
         Job {
             file: None,
+            data: None,
             program,
             inputs: vec![Input {
                 line: None,
                 name: String::new(),
                 files,
+                sha256s: Vec::new(),
+                command: None,
+                parts_of: None,
                 declared: Vec::new(),
                 patterns: Vec::new(),
                 near_misses: Vec::new(),
@@ -97,10 +115,35 @@ impl Job {
         self.inputs.iter().flat_map(|input| &input.files)
     }
 
-    /// That of the job file.
+    /// That of its inputs, state and results.
     pub(crate) fn folder(&self) -> &Path {
+        self.data.as_deref().unwrap_or(self.own_folder())
+    }
+
+    /// That of the job file.
+    pub(crate) fn own_folder(&self) -> &Path {
         let folder = self.file.as_deref().and_then(Path::parent);
         folder.unwrap_or(Path::new(""))
+    }
+
+    /// Each after the name that it has among the files.
+    pub fn commands(&self) -> BTreeMap<PathBuf, Command> {
+        let named = |input: &Input| Some((command::name_for(&input.name), input.command.clone()?));
+        self.inputs.iter().filter_map(named).collect()
+    }
+
+    /// Covers all that decides its results, except the inputs.
+    pub fn sha256(&self, programs: &[Program]) -> String {
+        let mut run = Run::of(self, 0);
+        run.program = format!(
+            "{:?}",
+            Vec::from_iter(programs.iter().map(Program::identity))
+        );
+        run.passed_params.clear();
+        run.results.iter_mut().for_each(|it| it.file.clear());
+        hex(&Sha256::digest(
+            serde_json::to_vec(&run).unwrap_or_default(),
+        ))
     }
 
     /// Whether any input holds another system's records.

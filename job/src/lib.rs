@@ -33,3 +33,6 @@ pub mod schedule;
 mod shared;
 pub mod state;
 pub mod world;
+
+/// Why a build without the feature `workbooks` refuses one.
+const NO_WORKBOOKS: &str = "this quick build has no code for workbooks; use the full `pasc`, or build it with `--features workbooks`";

@@ -52,6 +52,8 @@ pub struct Plan {
     /// Whether a result may replace a file that holds something else.
     pub replaces: bool,
     pub reports: Reports,
+    /// Set if the run is to leave a [summary](crate::world::summary).
+    pub(crate) job_sha256: Option<String>,
 }
 
 /// What becomes of the outputs.
@@ -97,6 +99,7 @@ impl Plan {
             delivery: Delivery::Print,
             replaces: false,
             reports: Reports::default(),
+            job_sha256: None,
         }
     }
 
@@ -158,8 +161,14 @@ impl Plan {
             delivery: Delivery::Print,
             replaces: false,
             reports: Reports::default(),
+            job_sha256: None,
             subjects,
         })
+    }
+
+    pub fn keep_summary(&mut self, job_sha256: String) {
+        self.job_sha256 = Some(job_sha256);
+        self.reading.takes_digests = true;
     }
 
     /// For a dry run whose results people will read.
@@ -187,6 +196,7 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
     let sources = job.inputs.iter().map(|input| {
         let source = Source::new(input.files.clone(), &input.args, programs, folder);
         let mut source = source.map_err(|failed| failed.in_table(input.line))?;
+        source.sha256s.clone_from(&input.sha256s);
         source.identity.input.clone_from(&input.name);
         source.identity.patterns.clone_from(&input.declared);
         source.identity.reuses_name = input.history.reuses_name;

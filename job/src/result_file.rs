@@ -2,6 +2,7 @@
 
 use crate::job::{Output, RUN};
 use crate::options::printing::Format;
+use crate::output::{SheetLayout, Values, content};
 use crate::printer::Printing;
 use crate::read::{Records, Stream, find_message, intake};
 use pasc_console::exit::Failed;
@@ -56,28 +57,36 @@ impl ResultFile {
                 "pasc cannot fill in `{{{name}}}`, because the program has no such parameter; `{RUN}` stands for the number of the run{hint}"
             )));
         }
-        let fields = programs.iter().find_map(|program| {
-            let fields = program
-                .types
-                .fields(find_message(program, &output.message).ok()?);
-            let is_numeric = |ty| {
-                program.types.get(ty).is_some_and(|ty| {
-                    matches!(ty, Type::Int | Type::Duration)
-                        || is_decimal(&program.types, ty)
-                        || is_date(&program.types, ty)
-                })
-            };
-            Some(
-                fields
-                    .iter()
-                    .map(|it| (&*it.name, is_numeric(it.ty)))
-                    .unzip(),
-            )
+        let found = programs.iter().find_map(|program| {
+            Some((&program.types, find_message(program, &output.message).ok()?))
         });
-        let (fields, are_numeric): (Vec<&str>, Vec<bool>) = fields.unwrap_or_default();
-        output.table.check(output.format, output.args.checksums)?;
+        let (mut fields, mut are_numeric, mut values) = (Vec::new(), Vec::new(), Vec::new());
+        for (types, field) in found
+            .iter()
+            .flat_map(|(types, record)| types.fields(*record).iter().map(|it| (*types, it)))
+        {
+            let is_time = |ty: &Type| *ty == Type::Duration || is_date(types, ty);
+            let own = types.get(field.ty);
+            fields.push(&*field.name);
+            are_numeric.push(
+                own.is_some_and(|ty| *ty == Type::Int || is_decimal(types, ty) || is_time(ty)),
+            );
+            values.push(match content(types, field.ty) {
+                Some(Type::Float) => Values::Floats,
+                Some(ty) if is_time(ty) => Values::Times,
+                _ => Values::Others,
+            });
+        }
+        output
+            .table
+            .check(output.format, output.args.checksums, output.is_workbook)?;
         printing.looks.table = output.table.table(&fields)?;
         printing.packing = output.table.packing(output.is_gzipped)?;
+        printing.packing.sheet = output.is_workbook.then(|| SheetLayout {
+            name: output.message.clone(),
+            table: printing.looks.table.clone(),
+            values,
+        });
         Ok(ResultFile {
             path: output.file.clone(),
             printing,
@@ -91,6 +100,7 @@ impl ResultFile {
 
     pub(crate) fn is_table(&self) -> bool {
         !self.fields.is_empty()
+            && self.printing.packing.sheet.is_none()
             && matches!(
                 self.printing.format,
                 Format::Csv | Format::Bodies | Format::Jsonl
@@ -160,6 +170,11 @@ impl ResultFile {
             packing,
             ..
         } = &self.printing;
+        let format = if packing.sheet.is_some() {
+            &Format::Csv
+        } else {
+            format
+        };
         let mut options = Options {
             encoding: packing.encoding,
             text: (*format == Format::Lines).then_some(Text::Lines),
@@ -169,6 +184,9 @@ impl ResultFile {
             (*format == Format::Csv).then(|| looks.table.delimiter.unwrap_or(b','));
         options.table.has_no_header = true;
         let stream = Stream::new(intake::open(&self.path).ok()?).ok()?;
+        if stream.is_workbook() != packing.sheet.is_some() {
+            return Some(false);
+        }
         let mut records = Records::open("", stream, &options, None).ok()?;
         let is_own = |name: &str| {
             name == checksums::NAME || looks.table.columns.iter().any(|column| column.name == name)

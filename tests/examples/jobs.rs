@@ -16,9 +16,13 @@ fn a_bare_test_checks_the_tests_the_traces_and_the_listing() {
     for name in examples_with("pasc.toml") {
         let said = must(&root().join(home(&name)), &["test"]).err;
         for part in [
-            &format!("ok {name}.pasc: \""),
+            format!("ok {name}.pasc: \"").as_str(),
             "ok tests/",
-            "1 listing unchanged",
+            if name == "parts" {
+                "2 listings unchanged"
+            } else {
+                "1 listing unchanged"
+            },
         ] {
             assert!(said.contains(part), "{name}: {said}");
         }

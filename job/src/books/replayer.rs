@@ -254,7 +254,8 @@ fn difference(recorded: &Run, replayed: &Run) -> Option<String> {
         return Some("it leaves other variables".to_owned());
     }
     let mut results = recorded.results.iter().zip(&replayed.results);
-    let (other, _) =
-        results.find(|(old, new)| old.sha256 != new.sha256 && recorded.pasc == replayed.pasc)?;
+    let (other, _) = results.find(|(old, new)| {
+        old.sha256 != new.sha256 && recorded.pasc == replayed.pasc && !old.is_workbook()
+    })?;
     Some(format!("it writes another {}", other.file))
 }

@@ -175,7 +175,10 @@ impl<'a> Feed<'a> {
             return Ok(());
         }
         let files = Files {
-            takes_digests: self.reading.known.is_some(),
+            takes_digests: self.reading.takes_digests
+                || self.reading.known.is_some()
+                || !source.sha256s.is_empty(),
+            sha256s: source.sha256s.clone(),
             identifies: self.reading.compares(index),
             open: self.reading.opener(index, self.open.clone()),
             folder: self.reading.folder.clone(),

@@ -32,6 +32,8 @@ pub struct Reading {
     pub known: Option<Known>,
     /// Whether the records of a copied file may be left out, so that each file must be examined in advance.
     pub skips_copies: bool,
+    /// Whether each file is hashed even without a state.
+    pub takes_digests: bool,
     pub locator: Locator,
     /// Set if the job has a history.
     pub copies: Option<OpenCopy>,
@@ -41,6 +43,8 @@ pub struct Reading {
 pub struct Source {
     /// Empty if the state of a job has them all.
     pub files: Vec<PathBuf>,
+    /// The digest that each file must have, if that is known.
+    pub(crate) sha256s: Vec<String>,
     pub options: Options,
     pub order: Option<Order>,
     pub(crate) identity: Identity,
@@ -53,6 +57,7 @@ impl Reading {
         Reading {
             sources: vec![Source {
                 files: vec![trace.to_owned()],
+                sha256s: Vec::new(),
                 options: Options::default(),
                 order: None,
                 identity: Identity::default(),
@@ -135,6 +140,7 @@ impl Source {
     ) -> Result<Source, Failed> {
         Ok(Source {
             files,
+            sha256s: Vec::new(),
             options: args.options_for(programs)?,
             order: args.order,
             identity: Identity::new(args, folder),

@@ -17,6 +17,7 @@ use crate::options::files::FileArgs;
 use crate::options::printing::OutputArgs;
 use crate::options::settings::{Setting, Settings};
 use crate::options::{HistoryArgs, JobArgs, ProgramArgs};
+use crate::read::intake::command::{self, Command};
 use pasc_console::exit::Failed;
 use pasc_console::links::resolved;
 use pasc_traces::near::did_you_mean;
@@ -35,8 +36,10 @@ pub struct JobFile {
     pub path: PathBuf,
     pub program: PathBuf,
     program_line: usize,
-    /// With its line.
-    state: Option<(PathBuf, usize)>,
+    /// The folder for its inputs, state and results, if that is not its own.
+    pub data: Option<PathBuf>,
+    /// Its name, and the line of that.
+    state: Option<(String, usize)>,
     keeps_history: Option<Duration>,
     entries: Vec<Entry>,
     inputs: Vec<Table>,
@@ -58,7 +61,10 @@ struct Entry {
 struct Table {
     name: String,
     line: usize,
+    /// A command has the name of stdin.
     files: Files,
+    command: Option<Command>,
+    parts_of: Option<PathBuf>,
     entries: Vec<Entry>,
 }
 
@@ -87,6 +93,10 @@ pub struct Changes {
     pub files: Vec<(Option<String>, PathBuf)>,
     /// Whether the other inputs get no files, as in a recount.
     pub has_only_given_files: bool,
+    /// The inputs whose other files are JSON, whatever their settings say about the layout.
+    pub json_inputs: Vec<String>,
+    /// Whether an input with `parts-of` gets no parts.
+    pub lacks_parts: bool,
 }
 
 /// Whether a file is called `pasc.toml` or `NAME.pasc.toml`.
@@ -103,6 +113,18 @@ impl JobFile {
         let text = text.map_err(|error| Failed::read(path.display(), &error))?;
         // Patterns expand without a leading `./`.
         parse::parse(path.strip_prefix(".").unwrap_or(path), &text)
+    }
+
+    /// The same job, with another folder for its inputs, state and results.
+    pub fn with_data(mut self, folder: Option<&Path>) -> Result<JobFile, Failed> {
+        if let Some(folder) = folder.filter(|it| !it.as_os_str().is_empty() && !it.is_dir()) {
+            return Err(Failed::usage(format!(
+                "`--data`: {} is not a folder",
+                folder.display()
+            )));
+        }
+        self.data = folder.map(|it| it.strip_prefix(".").unwrap_or(it).to_owned());
+        Ok(self)
     }
 
     pub fn job(&self, changes: &Changes) -> Result<Job, Failed> {
@@ -132,6 +154,7 @@ impl JobFile {
         let passed = passed.iter();
         let mut job = Job {
             file: Some(self.path.clone()),
+            data: self.data.clone(),
             program: Some(self.program.clone()),
             args: layered::<JobArgs>([top, of_test]).under(given),
             inputs: Vec::new(),
@@ -141,17 +164,28 @@ impl JobFile {
             passed_params: Vec::from_iter(passed.map(|(name, _)| name.clone())),
         };
         for (table, matches) in self.inputs.iter().zip(self.files(test, changes)?) {
+            let mut args: FileArgs = layered([top, &table.entries, of_test]);
+            if changes.json_inputs.contains(&table.name) {
+                args.drop_layout();
+            }
+            let command = table.command.clone().map(|command| Command {
+                folder: self.folder().to_owned(),
+                ..command
+            });
             job.inputs.push(Input {
                 line: Some(table.line),
                 name: table.name.clone(),
                 files: matches.files,
+                sha256s: Vec::new(),
+                command,
+                // A test reads results, and no outcomes.
+                parts_of: table.parts_of.clone().filter(|_| test.is_none()),
                 declared: Vec::from_iter(
                     table.files.names.iter().filter(|_| test.is_none()).cloned(),
                 ),
                 patterns: matches.patterns,
                 near_misses: matches.near_misses,
-                args: layered::<FileArgs>([top, &table.entries, of_test])
-                    .under(&given.recorded.files),
+                args: args.under(&given.recorded.files),
                 history: layered::<HistoryArgs>([&table.entries[..]]),
             });
         }
@@ -182,6 +216,7 @@ impl JobFile {
             .map(|input| (Some(input.name.clone()), self.path.clone()));
         Changes {
             files: files.collect(),
+            lacks_parts: true,
             ..Changes::default()
         }
     }
@@ -214,10 +249,15 @@ impl JobFile {
             if matches.files.is_empty() && !changes.has_only_given_files {
                 let repeats = layered::<HistoryArgs>([&input.entries[..]]).repeats;
                 let may_be_quiet = self.state.is_some() && test.is_none() && !repeats;
-                *matches = self.expand(&input.files, may_be_quiet)?;
+                *matches = match (&input.command, &input.parts_of) {
+                    (Some(_), _) if test.is_none() => Matches::of(command::name_for(&input.name)),
+                    (_, Some(_)) if test.is_some() => Matches::of("-".into()),
+                    _ => self.expand(&input.files, may_be_quiet)?,
+                };
             }
             if test.is_some() && matches.files.contains(&"-".into()) {
-                let problem = "a test cannot read stdin; give it a file for this input";
+                let problem =
+                    "a test cannot read stdin, a command or parts; give it a file for this input";
                 return Err(at(&self.path, input.line, problem));
             }
         }
@@ -247,7 +287,7 @@ impl JobFile {
                 |error| unreadable(&self.path, files.line, &self.folder().join(name), &error);
             let mut found = patterns::expand(self.folder(), name);
             if let (Ok(found), Some(state)) = (&mut found, self.state_file()) {
-                found.leave_out(&history_of(state));
+                found.leave_out(&history_of(&state));
             }
             if !may_be_quiet {
                 found = found.and_then(Matches::at_least_one);
@@ -258,7 +298,7 @@ impl JobFile {
     }
 
     fn state(&self, job: &Job, is_test: bool) -> Result<Option<PathBuf>, Failed> {
-        let Some((file, line)) = &self.state else {
+        let (Some(file), Some((_, line))) = (&self.state_file(), &self.state) else {
             return Ok(None);
         };
         let wrong = |problem: &str| Err(at(&self.path, *line, problem));
@@ -270,6 +310,11 @@ impl JobFile {
         }
         if !args.process.is_empty() {
             return wrong("a state holds one process, so this job cannot have `process`");
+        }
+        if self.inputs.iter().any(|input| input.parts_of.is_some()) {
+            return wrong(
+                "a state cannot tell which parts it has counted, so this job cannot have `parts-of`",
+            );
         }
         if self.is_used(job, file) {
             return wrong(
@@ -302,8 +347,10 @@ impl JobFile {
             .any(|name| patterns::covers(self.folder(), name, file))
     }
 
-    pub fn state_file(&self) -> Option<&Path> {
-        self.state.as_ref().map(|(file, _)| &**file)
+    pub fn state_file(&self) -> Option<PathBuf> {
+        self.state
+            .as_ref()
+            .map(|(name, _)| self.folder().join(name))
     }
 
     pub fn writes_files(&self) -> bool {
@@ -311,7 +358,7 @@ impl JobFile {
     }
 
     pub(crate) fn folder(&self) -> &Path {
-        self.path.parent().unwrap_or(Path::new(""))
+        (self.data.as_deref().or(self.path.parent())).unwrap_or(Path::new(""))
     }
 }
 

@@ -77,7 +77,15 @@ impl Output {
         } else {
             file.clone()
         };
-        if !has_extension(&content, "tsv") {
+        let is_workbook = has_extension(&file, "xlsx");
+        if is_workbook {
+            if cfg!(not(feature = "workbooks")) {
+                return Err(crate::NO_WORKBOOKS.to_owned());
+            } else if args.format.is_some() || args.print.checksums {
+                return Err("a workbook can have neither `format` nor `checksums`".to_owned());
+            }
+            args.format = Some(Format::Bodies);
+        } else if !has_extension(&content, "tsv") {
             check_name(&content)?;
         } else if !["tab", "\t", "\\t"]
             .contains(&&**args.table.delimiter.get_or_insert("tab".to_owned()))
@@ -87,7 +95,7 @@ impl Output {
         let is_text = has_extension(&content, "txt");
         let format = args.format.or(Format::of_name(&content));
         let format = format.or(is_text.then_some(Format::Lines)).ok_or(
-            "the name must end in `.csv`, `.tsv`, `.jsonl` or `.txt`, unless the table has a key such as `format = \"csv\"`",
+            "the name must end in `.csv`, `.tsv`, `.jsonl`, `.xlsx` or `.txt`, unless the table has a key such as `format = \"csv\"`",
         )?;
         if !format.fits(&content) || is_gzipped && format == Format::Frames {
             return Err(
@@ -104,6 +112,7 @@ impl Output {
             args: args.print,
             table: args.table,
             is_gzipped,
+            is_workbook,
             is_replaceable: args.replaceable,
             lacking: lacking(name, job),
         })

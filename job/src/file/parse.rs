@@ -4,6 +4,7 @@ use super::{Entry, FORMAT, Files, JobFile, Table, Test, keys};
 use crate::options::printing::OutputArgs;
 use crate::options::settings::Settings;
 use crate::options::{InputArgs, JobArgs, RecordedArgs};
+use crate::read::intake::command::Command as InputCommand;
 use clap::{Args, Command};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
@@ -27,6 +28,9 @@ const OWN_KEYS: [&str; 8] = [
     "test",
     "ignore",
 ];
+
+/// The same for an `[input]`.
+const INPUT_KEYS: [&str; 4] = ["file", "command", "timeout", "parts-of"];
 
 /// The members of a table, as they stand in the file.
 pub(super) fn in_order<'a, 't>(
@@ -77,7 +81,7 @@ impl Reader<'_> {
                     job.program = self.program(key, value)?;
                     job.program_line = self.line(key);
                 }
-                "state" => job.state = Some((self.one_file(key, value)?, self.line(key))),
+                "state" => job.state = Some((self.file_name(key, value)?, self.line(key))),
                 "keep-history" if !top.contains_key("state") => {
                     return Err(self.wrong(key, "only a job with a `state` has a history"));
                 }
@@ -160,23 +164,71 @@ impl Reader<'_> {
         let options = &keys::declared::<T>();
         let mut tables = Vec::new();
         for (name, table) in self.named_tables(kind, value)? {
-            let mut files = None;
+            let (mut files, mut command, mut parts_of) = (None, None, None);
             let mut entries = Vec::new();
+            let is_input = kind.get_ref() == "input";
+            let own_keys = if is_input { &INPUT_KEYS[..] } else { &["file"] };
             for (key, value) in in_order(table) {
-                if key.get_ref() == "file" {
-                    files = Some(self.files(key, value)?);
-                } else {
-                    entries.push(self.entry::<T>(key, value, options, &["file"])?);
+                match &**key.get_ref() {
+                    "file" => files = Some(self.files(key, value)?),
+                    "command" if is_input && !table.contains_key("file") => {
+                        command = Some(self.command(key, value, table)?);
+                        let (line, names) = (self.line(key), vec!["-".to_owned()]);
+                        files = Some(Files { line, names });
+                    }
+                    "command" if is_input => {
+                        return Err(
+                            self.wrong(key, "an input has a `file` or a `command`, but not both")
+                        );
+                    }
+                    "timeout" if table.contains_key("command") => {}
+                    "timeout" => {
+                        return Err(self.wrong(
+                            key,
+                            "`timeout` needs a `command` in the same `[input.NAME]`",
+                        ));
+                    }
+                    "parts-of" if is_input => parts_of = Some(self.one_file(key, value)?),
+                    _ => entries.push(self.entry::<T>(key, value, options, own_keys)?),
                 }
             }
             tables.push(Table {
                 name: name.get_ref().to_string(),
                 line: self.line(name),
                 files: files.ok_or_else(|| self.wrong(name, "this table needs the key `file`"))?,
+                command,
+                parts_of,
                 entries,
             });
         }
         Ok(tables)
+    }
+
+    /// The job fills in its folder.
+    fn command(&self, key: &Key, value: &DeValue, table: &DeTable) -> Result<InputCommand, Failed> {
+        let words = value.as_array().and_then(|words| {
+            let words = words
+                .iter()
+                .map(|word| Some(word.get_ref().as_str()?.to_owned()));
+            words.collect::<Option<Vec<_>>>()
+        });
+        let Some([program, arguments @ ..]) = words.as_deref() else {
+            let problem = "`command`: no shell runs it, so write a list of words in quotes, such as `[\"sqlite3\", \"-csv\", \"shop.db\"]`";
+            return Err(self.wrong(key, problem));
+        };
+        let timeout = table.get_key_value("timeout");
+        Ok(InputCommand {
+            program: match program.contains(std::path::is_separator) {
+                true => std::path::absolute(self.beside(program))
+                    .map_err(|error| self.wrong(key, error))?,
+                false => program.into(),
+            },
+            arguments: arguments.to_vec(),
+            folder: PathBuf::new(),
+            timeout: timeout
+                .map(|(key, value)| self.duration(key, value.get_ref()))
+                .transpose()?,
+        })
     }
 
     fn test(&self, name: &Key, table: &DeTable) -> Result<Test, Failed> {
@@ -319,7 +371,7 @@ fn unknown(name: &str, options: &Command, own_keys: &[&str]) -> String {
     if ["file", "trace"].contains(&name) {
         "name an input's file with `file` under `[input.NAME]`, or with `input` in a test"
             .to_owned()
-    } else if is_in(keys::declared::<InputArgs>()) {
+    } else if is_in(keys::declared::<InputArgs>()) || INPUT_KEYS.contains(&name) {
         format!("`{name}` belongs under an `[input.NAME]`")
     } else if is_in(keys::declared::<OutputArgs>()) {
         format!("`{name}` belongs under an `[output.MESSAGE]`, or above the first table")

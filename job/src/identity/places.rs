@@ -5,6 +5,7 @@
 use super::Identity;
 use crate::file::patterns::covers;
 use crate::options::files::Scope;
+use crate::read::intake::command::is_command;
 use crate::shared::Shared;
 use pasc_console::links::resolved;
 use serde::{Deserialize, Serialize};
@@ -15,7 +16,9 @@ use std::path::{Path, PathBuf};
 pub(crate) const PIPE: &str = "-";
 
 pub(crate) fn is_pipe(path: &Path) -> bool {
-    path.as_os_str() == PIPE || path.metadata().is_ok_and(|found| !found.is_file())
+    path.as_os_str() == PIPE
+        || is_command(path)
+        || path.metadata().is_ok_and(|found| !found.is_file())
 }
 
 /// A name that stays right if the job's folder moves. A link keeps its own name, because tomorrow it may lead to another file.

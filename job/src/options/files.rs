@@ -16,14 +16,16 @@ use pasc_traces::spelling::zones::Zone;
 use pasc_traces::spelling::{Setting, names};
 use pasc_vm::Program;
 use pasc_vm::program::marks::Marks;
+use pasc_vm::types::Type;
 
 const FILES: &str = "Options for other systems' files";
 const OVERLAPS: &str = "Options for files that overlap";
 
 /// Options that exclude each other.
-const RIVALS: [[&str; 2]; 8] = [
+const RIVALS: [[&str; 2]; 9] = [
     ["as", "type-field"],
     ["layout", "records"],
+    ["layout", "sheet"],
     ["layout", "delimiter"],
     ["layout", "footer"],
     ["layout", "skip-row"],
@@ -72,7 +74,7 @@ pub enum TextLayout {
 // The values stay text, so that a snapshot can record them as they were given.
 #[derive(Args, Clone, Default, PartialEq)]
 pub struct FileArgs {
-    /// Read each record of a CSV, TSV or JSON file as this message
+    /// Read each record of a table, a workbook, JSON or XML as this message
     #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
     pub message: Option<String>,
     /// Instead of `--as`: take each record's message from this field
@@ -87,9 +89,12 @@ pub struct FileArgs {
     /// Take the message's fields from this object inside each record
     #[arg(long, value_name = "COLUMN", help_heading = FILES)]
     pub body_field: Option<String>,
-    /// Read the records from this array inside a JSON object, such as `data.items`
+    /// Read the records from this array inside a JSON object, such as `data.items`, or from these elements of XML
     #[arg(long, value_name = "PATH", help_heading = FILES)]
     pub records: Option<String>,
+    /// Read this sheet of a workbook [default: the only one that has values]
+    #[arg(long, value_name = "NAME", help_heading = FILES)]
+    pub sheet: Option<String>,
     /// Read plain text [default: detect a table or JSON]
     #[arg(long, value_enum, help_heading = FILES)]
     pub layout: Option<TextLayout>,
@@ -185,7 +190,7 @@ pub struct FileArgs {
     pub count: Vec<String>,
 }
 settings!(
-    FileArgs: message as "as", type_field, time_field, sender_field, body_field, records, layout, delimiter, skip_lines,
+    FileArgs: message as "as", type_field, time_field, sender_field, body_field, records, sheet, layout, delimiter, skip_lines,
     footer, skip_row, no_header, width, no_quotes, backslash_escapes, keep_spaces, unescape, short_rows, encoding, decimal_mark, symbol,
     percent, rare, date_order, date_format, time_unit, zone, clock_change, utc_offset, null, column, order, malformed_as, overlap, key,
     source, count
@@ -201,6 +206,12 @@ type ValueOption<'a> = (
 impl FileArgs {
     pub fn is_foreign(&self) -> bool {
         self.message.is_some() || self.type_field.is_some()
+    }
+
+    /// For JSON Lines in place of the files that these options describe.
+    pub(crate) fn drop_layout(&mut self) {
+        (self.records, self.layout, self.encoding) = (None, None, None);
+        (self.delimiter, self.skip_lines, self.footer) = (None, None, None);
     }
 
     fn value_options(&self) -> [ValueOption<'_>; 9] {
@@ -296,7 +307,8 @@ impl FileArgs {
                 })?;
             }
         }
-        let options = self.options()?;
+        let mut options = self.options()?;
+        options.lists = Vec::from_iter(programs.first().map(|it| lists(it, &options))).concat();
         let is_time = |field: &String| self.time_field.iter().any(|time| names::alike(time, field));
         let mut fields = Vec::new();
         for (option, given, _) in self.value_options() {
@@ -384,6 +396,8 @@ impl FileArgs {
             sender_field: self.sender_field.clone(),
             body_field: self.body_field.clone(),
             records: self.records.clone(),
+            lists: Vec::new(),
+            sheet: self.sheet.clone(),
             key: self.key.clone(),
             malformed_as: self.malformed_as.clone(),
             encoding: self.encoding.as_deref().map(encoding).transpose()?,
@@ -392,6 +406,7 @@ impl FileArgs {
                 TextLayout::AccessLog => Text::AccessLog,
             }),
             table: TableOptions {
+                is_sheet: false,
                 delimiter: self.delimiter.as_deref().map(delimiter).transpose()?,
                 skipped_lines: self.skip_lines,
                 has_no_header: self.no_header,
@@ -407,4 +422,38 @@ impl FileArgs {
             fields,
         })
     }
+}
+
+/// The names under which a file has the lists and sets of the messages that its records can become.
+fn lists(program: &Program, options: &Options) -> Vec<String> {
+    let types = &program.types;
+    let named = options
+        .message
+        .as_ref()
+        .and_then(|name| find_message(program, name).ok());
+    let messages = program
+        .declared_messages()
+        .filter(|it| named.is_none_or(|named| named == *it));
+    let is_list = |mut ty| loop {
+        match types.get(ty) {
+            Some(Type::Option { value }) => ty = *value,
+            ty => {
+                break matches!(
+                    ty,
+                    Some(Type::List { .. } | Type::Set { .. } | Type::OrderedSet { .. })
+                );
+            }
+        }
+    };
+    let last = |path: &str| path.rsplit('.').next().unwrap_or_default().to_owned();
+    let records = types.records_within(messages).into_iter();
+    let fields = records
+        .flat_map(|record| types.fields(record))
+        .filter(|it| is_list(it.ty));
+    let names = fields.map(|field| {
+        let mut columns = options.fields.columns.iter();
+        let column = columns.find(|(name, _)| last(name) == field.name);
+        last(column.map_or(&field.name, |(_, column)| column))
+    });
+    names.collect()
 }

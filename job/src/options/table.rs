@@ -35,7 +35,12 @@ settings!(TableArgs: delimiter, decimal_mark, date_format, encoding, no_header, 
 
 impl TableArgs {
     /// Refuses a key that would have no effect, or that would make the result impossible to verify.
-    pub(crate) fn check(&self, format: Format, has_checksums: bool) -> Result<(), Failed> {
+    pub(crate) fn check(
+        &self,
+        format: Format,
+        has_checksums: bool,
+        is_workbook: bool,
+    ) -> Result<(), Failed> {
         for setting in self.settings() {
             let name = &*setting.name;
             let text = match name {
@@ -46,6 +51,7 @@ impl TableArgs {
                         switch("checksums")
                     )
                 }
+                "no-header" | "columns" | "column" if is_workbook => continue,
                 "encoding" if format == Format::Lines => continue,
                 _ if format == Format::Csv => continue,
                 _ => phrase!("{} is for a result in CSV or TSV", option(name)),
@@ -63,6 +69,7 @@ impl TableArgs {
             encoding,
             has_mark: is_utf16 || name.is_some_and(|name| name.ends_with(WITH_MARK)),
             is_gzipped,
+            sheet: None,
         })
     }
 

@@ -306,7 +306,7 @@ fn is_ordinary(text: &[u8]) -> bool {
 }
 
 /// The type without any option around it.
-fn content(types: &TypeTable, ty: TypeId) -> Option<&Type> {
+pub(crate) fn content(types: &TypeTable, ty: TypeId) -> Option<&Type> {
     match types.get(ty)? {
         Type::Option { value } => content(types, *value),
         ty => Some(ty),

@@ -6,10 +6,12 @@ mod packing;
 mod plan;
 #[cfg(test)]
 mod tests;
+#[cfg(feature = "workbooks")]
+mod workbook;
 
 pub(crate) use aligned::aligned;
-pub(crate) use csv::{Column, Table};
-pub(crate) use packing::{Packer, Packing};
+pub(crate) use csv::{Column, Table, content};
+pub(crate) use packing::{Packer, Packing, SheetLayout, Values};
 
 use csv::Rows;
 use pasc_traces::json::{self, Style};

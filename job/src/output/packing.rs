@@ -1,5 +1,8 @@
 //! Turns the text of a result into the bytes of its file. Each side of a run does so on its own.
 
+use super::Table;
+#[cfg(feature = "workbooks")]
+use super::workbook::Writer;
 use encoding_rs::Encoding;
 use flate2::Compression;
 use flate2::write::GzEncoder;
@@ -10,13 +13,42 @@ use pasc_traces::text::encode;
 use sha2::{Digest, Sha256};
 use std::io::Write;
 
-#[derive(Clone, Copy, Default)]
+#[derive(Clone, Default)]
 pub(crate) struct Packing {
     /// UTF-8 if it is `None`.
     pub(crate) encoding: Option<&'static Encoding>,
     /// Whether the file starts with a byte order mark.
     pub(crate) has_mark: bool,
     pub(crate) is_gzipped: bool,
+    /// Set for a workbook.
+    pub(crate) sheet: Option<SheetLayout>,
+}
+
+#[derive(Clone)]
+#[cfg_attr(
+    not(feature = "workbooks"),
+    expect(dead_code, reason = "only the writer reads it")
+)]
+pub(crate) struct SheetLayout {
+    pub(crate) name: String,
+    pub(crate) table: Table,
+    /// For each field of the message.
+    pub(crate) values: Vec<Values>,
+}
+
+/// What a field's values are, where their JSON does not tell.
+#[derive(Clone, Copy)]
+pub(crate) enum Values {
+    /// Dates or durations.
+    Times,
+    Floats,
+    Others,
+}
+
+impl Packing {
+    pub(crate) fn can_fail(&self) -> bool {
+        self.encoding.is_some() || self.sheet.is_some()
+    }
 }
 
 pub(crate) struct Packer {
@@ -25,10 +57,12 @@ pub(crate) struct Packer {
     /// Takes the bytes before gzip, whose output can differ between computers.
     hasher: Option<Sha256>,
     gzip: Option<GzEncoder<Vec<u8>>>,
+    #[cfg(feature = "workbooks")]
+    workbook: Option<Box<Writer>>,
 }
 
 impl Packer {
-    pub(crate) fn new(packing: Packing, takes_digest: bool) -> Packer {
+    pub(crate) fn new(packing: &Packing, takes_digest: bool) -> Packer {
         Packer {
             encoding: packing.encoding,
             lacks_mark: packing.has_mark,
@@ -36,6 +70,8 @@ impl Packer {
             gzip: packing
                 .is_gzipped
                 .then(|| GzEncoder::new(Vec::new(), Compression::fast())),
+            #[cfg(feature = "workbooks")]
+            workbook: packing.sheet.as_ref().map(|it| Writer::new(it).into()),
         }
     }
 
@@ -53,6 +89,13 @@ impl Packer {
             };
             let text = mark.to_owned() + &String::from_utf8_lossy(lines);
             *lines = encode(&text, encoding).ok_or_else(|| unwritable(&text, encoding))?;
+        }
+        #[cfg(feature = "workbooks")]
+        if let Some(workbook) = &mut self.workbook {
+            workbook.push(&std::mem::take(lines))?;
+            if let Some(workbook) = self.workbook.take_if(|_| is_last) {
+                *lines = workbook.finish().map_err(|error| error.to_string())?;
+            }
         }
         if let Some(hasher) = &mut self.hasher {
             hasher.update(&lines);

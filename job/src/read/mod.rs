@@ -3,6 +3,7 @@
 //! The bytes come through `intake/` and `stream.rs`. `records/` finds the records, and `messages/` converts them by the program's types,
 //! with the plans of `pasc-traces`. `parser/` drives these stages, and `odd_rows/` watches for totals and balances.
 
+mod declaration;
 pub(crate) mod digest;
 pub mod intake;
 mod messages;
@@ -13,6 +14,9 @@ mod reader;
 mod records;
 mod stream;
 mod tally;
+#[cfg(feature = "workbooks")]
+mod workbook;
+pub mod xml;
 
 pub use messages::find_message;
 pub use odd_rows::OddRow;
@@ -22,4 +26,4 @@ pub(crate) use parser::as_seen;
 pub use parser::{Files, FinishedFile, Form, Parser, Remarks, Step};
 pub use reader::Reader;
 pub use records::{Found, Layout, Records, Wanted};
-pub use stream::{Stream, unpack};
+pub use stream::{Stream, sha256_of, unpack};

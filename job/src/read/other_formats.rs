@@ -1,21 +1,19 @@
-//! The formats that pasc does not read. Each is refused by its name, so that it is never taken for a table.
+//! The formats other than tables and JSON. Those that pasc does not read are refused by their names, so that none is taken for a table.
+
+/// The first bytes of a ZIP archive, and of the container of Excel 97.
+pub(super) const WORKBOOKS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
 /// The first bytes of each, and what to do with it.
-pub(super) const BINARY: [(&[u8], &str); 15] = [
+pub(super) const BINARY: [(&[u8], &str); 13] = [
     (
-        b"PK\x03\x04",
-        "a workbook or ZIP archive; save the sheet as CSV, or unpack the archive",
+        b"PAR1\x15",
+        "a Parquet file; export it as CSV or JSON, or give a job a `command` that does",
     ),
-    (
-        b"\xd0\xcf\x11\xe0",
-        "an Excel workbook; save the sheet as CSV",
-    ),
-    (b"PAR1\x15", "a Parquet file; export it as CSV or JSON"),
     (b"ARROW1\0", "an Arrow file; export it as CSV or JSON"),
     (b"Obj\x01", "an Avro file; export it as CSV or JSON"),
     (
         b"SQLite format 3\0",
-        "an SQLite database; export a query as CSV",
+        "an SQLite database; export a query as CSV, or give a job a `command` that does",
     ),
     (b"%PDF-", "a PDF file; ask for an export as CSV or JSON"),
     (
@@ -46,6 +44,9 @@ pub(super) const BINARY: [(&[u8], &str); 15] = [
     ),
 ];
 
+/// So much of the first line tells the format.
+pub(super) const MAX_START_BYTES: usize = 1000;
+
 /// How the first line of each starts, in lower case.
 const TEXT: [(&[&str], &str); 7] = [
     (&["<!doctype html", "<html", "<table", "<meta"], "HTML"),
@@ -59,13 +60,13 @@ const TEXT: [(&[&str], &str); 7] = [
 
 /// The name of the format that has this first line. A header such as `<DATE>,<CLOSE>` is not XML.
 pub(super) fn of_text(line: &[u8]) -> Option<&'static str> {
-    const MAX_BYTES: usize = 1000;
-    let line = String::from_utf8_lossy(&line[..line.len().min(MAX_BYTES)]).to_lowercase();
+    let line = String::from_utf8_lossy(&line[..line.len().min(MAX_START_BYTES)]).to_lowercase();
     let line = line.trim();
     let known = TEXT
         .iter()
         .find(|(starts, _)| starts.iter().any(|start| line.starts_with(start)));
     let is_markup = line.contains("</")
+        || line.contains("/>")
         || line.contains("xmlns")
         || line.ends_with('>') && !line.contains([',', ';', '\t', '|']);
     known

@@ -1,10 +1,14 @@
 //! The first stage of reading: unpacks gzip, and refuses binary formats.
 
-use crate::read::other_formats::BINARY;
+use crate::read::other_formats::{BINARY, WORKBOOKS};
 use crate::read::tally::{SharedTally, Tallied};
+use crate::read::{declaration, intake};
+use crate::state::history::copies::version_of;
+use encoding_rs::Encoding;
 use flate2::bufread::GzDecoder;
 use pasc_traces::frames;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
+use std::path::Path;
 
 const BUFFER_BYTES: usize = 1 << 16;
 const GZIP: &[u8] = b"\x1f\x8b";
@@ -14,6 +18,11 @@ pub fn unpack(source: Box<dyn Read + Send>) -> io::Result<BufReader<Box<dyn Read
     Ok(Stream::new(source)?.input)
 }
 
+/// That digest, in hexadecimal.
+pub fn sha256_of(path: &Path) -> io::Result<String> {
+    Ok(version_of(unpack(intake::open(path)?)?)?.sha256)
+}
+
 /// The unpacked bytes of one file.
 pub struct Stream {
     /// All of them, from the first on.
@@ -21,6 +30,8 @@ pub struct Stream {
     pub(crate) is_unpacked: bool,
     /// Enough of the first bytes to recognise a binary trace.
     pub(crate) first: Vec<u8>,
+    /// The encoding that XML or OFX declares.
+    pub declared: Option<&'static Encoding>,
 }
 
 impl Stream {
@@ -28,9 +39,22 @@ impl Stream {
     pub(crate) fn tallied(source: Box<dyn Read + Send>, tally: SharedTally) -> io::Result<Stream> {
         let mut stream = Stream::new(source)?;
         debug_assert!(stream.input.buffer().is_empty(), "bytes would be lost");
+        tally.lock().expect(stream.declared);
         let source = stream.input.into_inner();
         stream.input = BufReader::with_capacity(BUFFER_BYTES, Box::new(Tallied { source, tally }));
         Ok(stream)
+    }
+
+    pub fn is_workbook(&self) -> bool {
+        WORKBOOKS.contains(&&self.first[..])
+    }
+
+    /// Leaves it empty.
+    pub(crate) fn take_input(&mut self) -> BufReader<Box<dyn Read + Send>> {
+        std::mem::replace(
+            &mut self.input,
+            BufReader::with_capacity(0, Box::new(io::empty())),
+        )
     }
 
     /// Reads just enough to recognise the kind of file.
@@ -59,7 +83,8 @@ impl Stream {
         let magics = BINARY
             .iter()
             .map(|(magic, _)| *magic)
-            .chain([GZIP, frames::FAMILY]);
+            .chain([GZIP, frames::FAMILY])
+            .chain(WORKBOOKS);
         while magics
             .clone()
             .any(|magic| magic.len() > first.len() && magic.starts_with(&first))
@@ -68,11 +93,14 @@ impl Stream {
                 break;
             }
         }
-        let whole = Cursor::new(first.clone()).chain(source);
+        let mut start = first.clone();
+        let declared = declaration::read(&mut source, &mut start)?;
+        let whole = Cursor::new(start).chain(source);
         Ok(Stream {
             input: BufReader::with_capacity(BUFFER_BYTES, Box::new(whole)),
             is_unpacked,
             first,
+            declared,
         })
     }
 }

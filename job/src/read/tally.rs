@@ -16,6 +16,8 @@ pub(crate) struct Tally {
     pub(crate) checks: Follower,
     /// The last bytes, as many as [`FAILURE_LINE`] has.
     tail: Vec<u8>,
+    /// As a setting or the file itself names it.
+    pub(crate) encoding: Option<&'static Encoding>,
     /// Set while a file in another encoding is also valid UTF-8.
     utf8: Option<Decoder>,
     is_beyond_ascii: bool,
@@ -25,13 +27,19 @@ pub(crate) type SharedTally = Shared<Tally>;
 
 impl Tally {
     pub(crate) fn shared(takes_digest: bool, encoding: Option<&'static Encoding>) -> SharedTally {
-        Shared::new(Tally {
+        let mut tally = Tally {
             hasher: takes_digest.then(Sha256::new),
-            utf8: encoding
-                .filter(|it| *it != UTF_8)
-                .map(|_| UTF_8.new_decoder()),
             ..Tally::default()
-        })
+        };
+        tally.expect(encoding);
+        Shared::new(tally)
+    }
+
+    /// The first encoding counts.
+    pub(crate) fn expect(&mut self, encoding: Option<&'static Encoding>) {
+        self.encoding = self.encoding.or(encoding);
+        let other = self.encoding.filter(|it| *it != UTF_8);
+        self.utf8 = other.map(|_| UTF_8.new_decoder());
     }
 
     /// Other encodings hardly ever give valid UTF-8 by chance.

@@ -8,6 +8,8 @@ pub struct Places {
     /// The job file, and the state that it names.
     pub job: PathBuf,
     pub state: PathBuf,
+    /// The folder for the job's files, if that is not the job file's.
+    pub data: Option<PathBuf>,
     /// An experiment can start from another state, or write elsewhere.
     pub old: PathBuf,
     pub new: PathBuf,
@@ -18,10 +20,11 @@ pub struct Places {
 }
 
 impl Places {
-    pub fn new(job: &Path, state: &Path) -> Places {
+    pub fn new(job: &Path, data: Option<&Path>, state: &Path) -> Places {
         Places {
             job: job.to_owned(),
             state: state.to_owned(),
+            data: data.map(Path::to_owned),
             old: state.to_owned(),
             new: state.to_owned(),
             starts_empty: false,
@@ -29,9 +32,9 @@ impl Places {
         }
     }
 
-    /// That of the job file.
+    /// That of the job's inputs and results.
     pub(crate) fn folder(&self) -> &Path {
-        self.job.parent().unwrap_or(Path::new(""))
+        (self.data.as_deref().or(self.job.parent())).unwrap_or(Path::new(""))
     }
 
     pub(crate) fn job_name(&self) -> String {
@@ -46,13 +49,19 @@ impl Places {
 
     /// A command for this job, in backticks.
     pub fn command(&self, words: &str) -> String {
-        if self.job == Path::new(crate::file::NAME) {
-            return format!("`pasc {words}`");
-        }
-        format!(
-            "`pasc {words} --job {}`",
-            quoted(&self.job.to_string_lossy())
-        )
+        let job = Some(&self.job).filter(|it| *it != Path::new(crate::file::NAME));
+        let options = [("job", job), ("data", self.data.as_ref())].map(|(name, path)| {
+            let path = path.map(|it| {
+                if it.as_os_str().is_empty() {
+                    ".".to_owned()
+                } else {
+                    quoted(&it.to_string_lossy())
+                }
+            });
+            path.map(|path| format!(" --{name} {path}"))
+                .unwrap_or_default()
+        });
+        format!("`pasc {words}{}`", options.concat())
     }
 
     pub fn history_command(&self, words: &str) -> String {

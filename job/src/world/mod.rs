@@ -27,6 +27,7 @@ mod saving;
 mod side;
 mod start;
 mod stats;
+pub mod summary;
 mod tables;
 mod watcher;
 

@@ -97,6 +97,7 @@ impl<'a> World<'a> {
             self.show_notes(code);
         }
         self.report_results();
+        self.keep_summaries();
         if !is_quiet && self.role.shows_counts && !self.is_abandoned {
             say(self.summary() + &watcher.summary());
         }
@@ -177,7 +178,16 @@ impl<'a> World<'a> {
 
     /// The line of counts on stderr.
     fn summary(&self) -> String {
-        let schedule = self.schedule();
+        const USUAL: usize = 5;
+        let counts = self.sides[0].counts().into_iter().enumerate();
+        let shown = counts.filter(|(index, (_, count))| *index < USUAL || *count > 0);
+        Vec::from_iter(shown.map(|(_, (name, count))| format!("{name} {count}"))).join(", ")
+    }
+}
+
+impl Side<'_> {
+    pub(super) fn counts(&self) -> [(&'static str, u64); 9] {
+        let schedule = &self.schedule;
         let remarks = schedule.feed.remarks();
         let sum = |of: fn(&pasc_vm::process::Statistics) -> u64| {
             schedule
@@ -186,24 +196,16 @@ impl<'a> World<'a> {
                 .map(|member| of(&member.did))
                 .sum::<u64>()
         };
-        let rare = [
+        [
+            ("handled", sum(|did| did.handled)),
+            ("sent", sum(|did| did.sent)),
+            ("unhandled", sum(|did| did.unhandled) + remarks.unhandled),
+            ("refused", sum(|did| did.refused)),
+            ("failed", sum(|did| did.failed)),
             ("malformed", schedule.counts.malformed),
             ("lost", schedule.counts.lost),
             ("late", schedule.timeline.late),
             ("defaulted", remarks.defaults),
-        ];
-        let rare = String::from_iter(
-            rare.iter()
-                .filter(|(_, count)| *count > 0)
-                .map(|(name, count)| format!(", {name} {count}")),
-        );
-        format!(
-            "handled {}, sent {}, unhandled {}, refused {}, failed {}{rare}",
-            sum(|did| did.handled),
-            sum(|did| did.sent),
-            sum(|did| did.unhandled) + remarks.unhandled,
-            sum(|did| did.refused),
-            sum(|did| did.failed)
-        )
+        ]
     }
 }

@@ -112,7 +112,7 @@ impl World<'_> {
                     (&side.schedule.plan.results[index], &mut side.results[index]);
                 let text = std::mem::take(&mut channel.printed);
                 // A dry run fails where a real one would.
-                if result.printing.packing.encoding.is_some() {
+                if result.printing.packing.can_fail() {
                     channel
                         .packer
                         .pack(&mut text.clone(), true)

@@ -51,7 +51,7 @@ impl<'a> Channel<'a> {
         let mut channel = Channel {
             printer: Printer::new(printing, processes, &mut header)?,
             stamper: printing.stamper(),
-            packer: Packer::new(printing.packing, takes_digest),
+            packer: Packer::new(&printing.packing, takes_digest),
             line: Vec::new(),
             printed: Vec::new(),
             sum: Sum::default(),
@@ -97,6 +97,7 @@ impl<'a> Channel<'a> {
 pub(super) struct Side<'a> {
     pub(super) schedule: Schedule<'a>,
     pub(super) tally: Tally,
+    pub(super) shown_doubts: Vec<Doubt>,
     pub(super) stdout: Channel<'a>,
     /// Whether anything has gone to stdout.
     pub(super) has_printed: bool,
@@ -114,7 +115,13 @@ impl<'a> Side<'a> {
         let all = plan.processes();
         let has_state = plan.state.is_some();
         let results = plan.results.iter();
-        let results = results.map(|result| Channel::open(&result.printing, &all, has_state));
+        let results = results.map(|result| {
+            Channel::open(
+                &result.printing,
+                &all,
+                has_state || plan.job_sha256.is_some(),
+            )
+        });
         Ok(Side {
             stdout: Channel::open(&plan.stdout, &all, false)?,
             has_printed: false,
@@ -122,6 +129,7 @@ impl<'a> Side<'a> {
             shown: vec![None; all.len()],
             schedule: Schedule::new(plan, Feed::open(&plan.reading, all, open)?),
             tally: Tally::default(),
+            shown_doubts: Vec::new(),
             withheld: Vec::new(),
             messages: has_state.then(Sha256::new),
         })
@@ -155,6 +163,9 @@ impl<'a> Side<'a> {
     #[cold]
     pub(super) fn judge(&mut self, doubt: &Doubt) -> Result<bool, Failed> {
         let is_shown = self.tally.add(doubt.cause);
+        if is_shown || !self.schedule.plan.policy.allows(doubt) {
+            self.shown_doubts.push(doubt.clone());
+        }
         self.schedule.plan.policy.judge(doubt)?;
         Ok(is_shown)
     }

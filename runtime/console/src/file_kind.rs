@@ -48,6 +48,7 @@ pub enum FileKind<'a> {
     JsonReport,
     Junit,
     Lcov,
+    Outcome,
     /// Messages with these fields, as CSV, JSON Lines or frames. A file with any other column may hold somebody's notes.
     Results(&'a [&'a str]),
     SimulationLog,
@@ -88,6 +89,7 @@ impl FileKind<'_> {
             FileKind::JsonReport => ("a JSON report of pasc", &["json"]),
             FileKind::Junit => ("a JUnit report", &["xml"]),
             FileKind::Lcov => ("a coverage report", &["info", "lcov"]),
+            FileKind::Outcome => ("the outcome of a run", &["json"]),
             FileKind::Results(_) => ("a file of these results", &["csv", "tsv", "jsonl"]),
             FileKind::SimulationLog => ("a log of `pasc sim`", &["log"]),
             FileKind::Trace => ("a trace", &["jsonl"]),
@@ -150,6 +152,7 @@ impl FileKind<'_> {
             }
             FileKind::Junit => has_markup("<testsuite"),
             FileKind::Lcov => start.starts_with("SF:") || start.starts_with("TN:"),
+            FileKind::Outcome => first_is(&|first| first.contains_key("pasc_outcome")),
             FileKind::Results(fields) if start.starts_with('{') => first_is(&|first| {
                 is_output(first) || are_among(first.keys().map(String::as_str), fields)
             }),

@@ -50,11 +50,14 @@ pub fn stdin() -> io::Result<File> {
     copy.map(File::from)
 }
 
-/// Waits until reading a file does not block, or until Ctrl-C.
+/// Waits until reading a file does not block, or until Ctrl-C, or until the deadline.
 #[cfg_attr(not(unix), allow(unused_variables))]
-pub fn wait_for(file: &File) {
+pub fn wait_for(file: &File, deadline: Option<std::time::Instant>) {
     #[cfg(unix)]
-    while !is_requested() && !unix::becomes_ready(file) {}
+    while !is_requested()
+        && !unix::becomes_ready(file)
+        && deadline.is_none_or(|it| std::time::Instant::now() < it)
+    {}
 }
 
 #[cfg(unix)]

@@ -18,6 +18,26 @@ static SHOWS_PROGRESS: AtomicBool = AtomicBool::new(false);
 thread_local! {
     /// The text that [`record`] has collected, and whether it is shown too.
     static RECORDING: RefCell<Option<(String, bool)>> = const { RefCell::new(None) };
+    /// What [`errors_of`] has collected.
+    static ERRORS: RefCell<Option<Vec<String>>> = const { RefCell::new(None) };
+}
+
+/// Also returns the first errors that `run` shows on this thread, without colours and without the word `error`.
+pub fn errors_of<T>(run: impl FnOnce() -> T) -> (T, Vec<String>) {
+    ERRORS.set(Some(Vec::new()));
+    (run(), ERRORS.take().unwrap_or_default())
+}
+
+fn keep_errors(text: &str, kept: &mut Vec<String>) {
+    const MOST: usize = 100;
+    let text = without_colours(text);
+    let Some(errors) = text.strip_prefix("error") else {
+        return;
+    };
+    let errors = errors
+        .split("\nerror")
+        .take(MOST.saturating_sub(kept.len()));
+    kept.extend(errors.map(|it| it.trim_start_matches(':').trim().to_owned()));
 }
 
 /// Returns what `run` says on this thread, without colours, for a report. An outer call sees none of it.
@@ -25,10 +45,14 @@ pub fn record<T>(is_shown: bool, run: impl FnOnce() -> T) -> (T, String) {
     let outer = RECORDING.replace(Some((String::new(), is_shown)));
     let result = run();
     let (text, _) = RECORDING.replace(outer).unwrap_or_default();
+    (result, without_colours(&text))
+}
+
+fn without_colours(text: &str) -> String {
     let mut parts = text.split("\x1b[");
     let first = parts.next();
     let rest = parts.map(|part| part.split_once('m').map_or(part, |(_, text)| text));
-    (result, first.into_iter().chain(rest).collect())
+    first.into_iter().chain(rest).collect()
 }
 
 /// Turns colours on or off. With `None`, the terminal and the environment decide.
@@ -69,6 +93,7 @@ pub fn say(text: impl Display) {
         })
     });
     if is_shown {
+        ERRORS.with_borrow_mut(|kept| kept.iter_mut().for_each(|kept| keep_errors(&text, kept)));
         clear_progress();
         let _ = std::io::stderr().lock().write_all(text.as_bytes());
     }

@@ -17,8 +17,12 @@ pub struct Options {
     pub sender_field: Option<String>,
     /// The object that holds the message's fields.
     pub body_field: Option<String>,
-    /// The path to the array of records inside a JSON object.
+    /// The path to the array of records inside a JSON object, or to the elements that are records in XML.
     pub records: Option<String>,
+    /// The names of the elements of XML that are read as lists.
+    pub lists: Vec<String>,
+    /// The name of the sheet to read in a workbook.
+    pub sheet: Option<String>,
     /// The columns that identify a record.
     pub key: Vec<String>,
     pub encoding: Option<&'static Encoding>,
@@ -37,6 +41,8 @@ pub enum Text {
 
 #[derive(Clone, Default, Debug)]
 pub struct TableOptions {
+    /// Whether the text comes from a workbook, so that its quotes tell texts from numbers.
+    pub is_sheet: bool,
     pub delimiter: Option<u8>,
     /// The number of lines above the header, or above the first row if there is no header.
     pub skipped_lines: Option<u64>,

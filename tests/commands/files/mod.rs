@@ -11,8 +11,11 @@ mod pipes;
 mod provenance;
 mod samples;
 mod service;
+mod statements;
 mod text;
 mod values;
+mod workbooks;
+mod xml;
 mod zones;
 
 use crate::common::{Ran, assert_has, command, file, folder};
@@ -34,9 +37,14 @@ impl Desk {
     /// With a program that replies with each `Row`. It is built once, as `main.pascb`.
     fn echo(name: &str, fields: &str) -> Desk {
         let types = "use std.decimal\nenum Kind { CardPayment, Refund }\nrecord User { user_id: int, tags: list<text> = [] }";
+        let dates = if fields.contains(": Date") {
+            "use std.date\n"
+        } else {
+            ""
+        };
         let desk = Desk::new(
             name,
-            &format!("{types}\nmessage Row {{ {fields} }}\non Row(m) {{ reply m }}\n"),
+            &format!("{dates}{types}\nmessage Row {{ {fields} }}\non Row(m) {{ reply m }}\n"),
         );
         desk.must("build main.pasc");
         desk
@@ -79,7 +87,7 @@ impl Desk {
         let ran = self.read(&content, options);
         assert_eq!(
             (ran.code, ran.out.trim_end()),
-            (0, bodies),
+            (0, bodies.trim_end()),
             "{}\n{}",
             String::from_utf8_lossy(content.as_ref()),
             ran.err

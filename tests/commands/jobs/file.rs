@@ -44,7 +44,7 @@ fn a_mistake_gets_its_line_and_its_cause() {
             "",
             "[output.Total]\nfile = 'a.xlsx'\nformat = 'csv'",
             7,
-            "does not write `.xlsx`",
+            "a workbook can have neither `format`",
         ),
         (
             "",

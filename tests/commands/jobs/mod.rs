@@ -1,6 +1,7 @@
 //! Jobs: their files, their doubts and their results.
 
 mod batches;
+mod commands;
 mod commit;
 mod doubts;
 mod driver;
@@ -9,12 +10,15 @@ mod file;
 mod history;
 mod layouts;
 mod order;
+mod outcome;
 mod overlaps;
+mod parts;
 mod patterns;
 mod results;
 mod safety;
 mod state;
 mod tests;
+mod workbooks;
 
 use super::files::Desk;
 use crate::common::{Ran, assert_has};

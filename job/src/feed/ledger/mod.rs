@@ -54,7 +54,7 @@ pub(crate) struct Ledger<'a> {
     pub(crate) files: Vec<Seen>,
     pub(crate) entries: Entries,
     /// Each file of this run by its full path and by what is read from it.
-    by_path: BTreeMap<(PathBuf, u64, Option<String>), usize>,
+    by_path: BTreeMap<(PathBuf, u64, [Option<String>; 2]), usize>,
     present: Option<Present<'a>>,
     /// Its index among the files.
     pub(super) own: usize,
@@ -181,7 +181,8 @@ impl<'a> Ledger<'a> {
             original: (original.transpose()?).map(|(digests, _)| HashSet::from_iter(digests)),
         };
         let mut doubts = Vec::new();
-        let key = whole.map(|whole| (whole, identity.recipe, input.options.records.clone()));
+        let part = [&input.options.records, &input.options.sheet].map(Clone::clone);
+        let key = whole.map(|whole| (whole, identity.recipe, part));
         if let Some(first) = key.and_then(|key| self.by_path.insert(key, own)) {
             doubts.push(self.duplicate(first));
             present.copied = Some(Vec::from_iter(std::iter::once(0..usize::MAX)));

@@ -1,5 +1,6 @@
 //! What the system gives: a regular file, or a stream. Linux can peek into a pipe or socket.
 
+use super::command::{Running, is_command};
 use super::{Source, twins};
 use pasc_console::interrupt;
 use std::fs::File;
@@ -11,6 +12,8 @@ pub struct SystemFile {
     files: [File; 2],
     /// The size of a regular file when it was opened, and otherwise 0.
     size: u64,
+    /// The command whose stdout this is.
+    command: Option<Running>,
     #[cfg(target_os = "linux")]
     stream: Option<streams::Peeker>,
 }
@@ -24,16 +27,19 @@ impl SystemFile {
         } else {
             path
         });
-        let file = if is_stdin {
-            interrupt::stdin()?
+        let (command, file) = if is_stdin {
+            (None, interrupt::stdin()?)
+        } else if is_command(path) {
+            Running::start(path).map(|(command, stdout)| (Some(command), stdout))?
         } else {
-            File::open(path)?
+            (None, File::open(path)?)
         };
         let metadata = file.metadata()?;
         Ok(SystemFile {
             #[cfg(target_os = "linux")]
             stream: streams::Peeker::new(&file, metadata.file_type()),
             files: [file.try_clone()?, file],
+            command,
             size: if metadata.is_file() {
                 metadata.len()
             } else {
@@ -49,13 +55,22 @@ impl SystemFile {
     /// A pipe that does not block would answer "try again".
     fn wait(&self) -> io::Result<()> {
         if self.can_block() {
-            interrupt::wait_for(&self.files[0]);
+            interrupt::wait_for(
+                &self.files[0],
+                self.command.as_ref().and_then(|it| it.deadline),
+            );
         }
         // Ctrl-C also ends the program that feeds the pipe, and its half-written line must not count as a record.
         if interrupt::is_requested() {
             return Err(io::Error::other("interrupted"));
         }
-        Ok(())
+        self.command.as_ref().map_or(Ok(()), Running::check_time)
+    }
+
+    fn confirm_end(&mut self) -> io::Result<()> {
+        self.command
+            .as_mut()
+            .map_or(Ok(()), Running::confirm_success)
     }
 
     #[cfg_attr(not(target_os = "linux"), allow(unused_variables))]
@@ -72,7 +87,8 @@ impl Read for SystemFile {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         self.wait()?;
         let count = self.files[1].read(buffer)?;
-        if count == 0 {
+        if count == 0 && !buffer.is_empty() {
+            self.confirm_end()?;
             twins::refuse_early_end(&self.files[0], self.size)?;
         }
         Ok(count)
@@ -94,7 +110,10 @@ impl Source for SystemFile {
             // The other descriptor has to confirm the end.
             self.files.reverse();
         }
-        Some(peeked)
+        Some(match peeked {
+            Ok(0) => self.confirm_end().map(|()| 0),
+            peeked => peeked,
+        })
     }
 }
 

@@ -4,6 +4,7 @@
 //! parser that gets them. A damaged copy, count or position reaches only one parser, whose records then differ from the other's. Both
 //! get the same end, even if the file grows.
 
+pub mod command;
 mod file;
 mod stream;
 mod twins;

@@ -86,7 +86,20 @@ impl Parser<'_> {
             Some(Source::Foreign(found)) if records > 0 => found.table(),
             _ => None,
         };
-        let has_footer = self.files.options.table.footer.is_some();
+        let is_workbook =
+            matches!(&self.source, Some(Source::Foreign(found)) if found.stream.is_workbook());
+        let shows_end = is_workbook || self.files.options.table.footer.is_some();
+        if let Some(expected) = self.files.sha256s.get(self.present.index)
+            && tally
+                .digest()
+                .is_none_or(|found| pasc_traces::json::hex(&found) != *expected)
+        {
+            let text = format!(
+                "{name}: this is not the result that the run of its part has written; compute that part again"
+            );
+            self.doubts
+                .push_back(Doubt::new(Cause::WrongChecksum, text));
+        }
         self.finished.push(FinishedFile {
             digest: tally.digest(),
             records,
@@ -98,7 +111,7 @@ impl Parser<'_> {
                 .unwrap_or_default(),
             shape: table.map(|(_, columns)| Shape {
                 columns: columns.to_vec(),
-                ends_with_break: (!has_footer).then_some(!tally.ends_inside_line),
+                ends_with_break: (!shows_end).then_some(!tally.ends_inside_line),
             }),
         });
     }

@@ -19,6 +19,6 @@ pub struct FinishedFile {
 #[serde(deny_unknown_fields)]
 pub(crate) struct Shape {
     pub(crate) columns: Vec<String>,
-    /// `None` if a footer shows that the file is whole.
+    /// `None` if a footer or an archive shows that the file is whole.
     pub(crate) ends_with_break: Option<bool>,
 }

@@ -7,7 +7,7 @@ use crate::read::records::Malformed;
 use crate::read::records::table::Table;
 use crate::read::stream::Stream;
 use pasc_traces::phrase;
-use pasc_traces::phrase::{Phrase, option};
+use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::record::Record;
 use pasc_traces::unusable::{Problem, Unusable, shown};
 use std::path::Path;
@@ -37,8 +37,15 @@ impl Parser<'_> {
     }
 
     pub(super) fn wrong_encoding(&self, name: &str, records: &Records) -> Option<Phrase> {
-        let is_wrong = self.present.tally.lock().is_unexpected_utf8()
-            && Some(records.encoding()) == self.files.options.encoding;
+        let tally = self.present.tally.lock();
+        let is_wrong = tally.is_unexpected_utf8() && Some(records.encoding()) == tally.encoding;
+        if is_wrong && self.files.options.encoding.is_none() {
+            let (declared, setting) = (records.encoding().name(), setting("encoding", "utf-8"));
+            return Some(phrase!(
+                "{name} declares {declared}, but seems to be UTF-8, which would garble its letters; add {}",
+                setting
+            ));
+        }
         is_wrong.then(|| phrase!(
             "{name} seems to be UTF-8, so {} would garble its letters; remove that setting, or save the file in that encoding or with a byte order mark",
             option("encoding")

@@ -64,6 +64,8 @@ pub struct Files {
     pub folder: PathBuf,
     /// Whether each file is hashed, for [`Parser::finished_files`].
     pub takes_digests: bool,
+    /// The digest that each file must have, if that is known.
+    pub sha256s: Vec<String>,
     /// Whether each record gets a digest.
     pub identifies: bool,
     /// False if the paths only name the copies in a job's history.
@@ -84,6 +86,7 @@ impl Files {
             open: Arc::new(intake::open),
             folder: PathBuf::new(),
             takes_digests: false,
+            sha256s: Vec::new(),
             identifies: false,
             are_on_disk: true,
         }
@@ -242,7 +245,8 @@ impl<'p> Parser<'p> {
             index: self.present.index + usize::from(self.source.is_some()),
             tally,
             records_before: self.records,
-            may_be_empty: !self.files.options.is_foreign() && is_null_device(&path),
+            may_be_empty: !self.files.sha256s.is_empty()
+                || !self.files.options.is_foreign() && is_null_device(&path),
             ..PresentFile::default()
         };
         if let Some(Source::Foreign(finished)) = self.source.replace(source) {
@@ -266,6 +270,14 @@ impl<'p> Parser<'p> {
         let mut stream = opened.map_err(|error| Unusable::read(name, &error))?;
         if options.is_foreign() {
             return self.open_foreign(path, name, stream).map(Source::Foreign);
+        }
+        if stream.is_workbook() {
+            let advice = setting("as", "MESSAGE");
+            let problem = phrase!(
+                "it is a workbook or ZIP archive, and no trace; to read the rows of a sheet, add {}",
+                advice
+            );
+            return Err(Unusable::file(name, problem));
         }
         let is_binary = match Form::of_name(path) {
             Some(Form::Frames) => stream.first.first() != Some(&b'{'),

@@ -19,6 +19,8 @@ pub(super) struct Cells {
     delimiter: u8,
     has_quotes: bool,
     has_backslashes: bool,
+    /// If so, a backslash also escapes the ends of lines.
+    is_sheet: bool,
     keeps_spaces: bool,
     /// The lines of the row, followed by the content of the cells that have escapes.
     text: String,
@@ -59,6 +61,7 @@ impl Cells {
             delimiter: delimiter.unwrap_or(NO_DELIMITER),
             has_quotes: !options.has_no_quotes,
             has_backslashes: options.has_backslash_escapes,
+            is_sheet: options.is_sheet,
             keeps_spaces: options.keeps_spaces,
             text: String::new(),
             row_bytes: 0,
@@ -229,6 +232,10 @@ impl Cells {
                     self.open_cell.as_mut()?.has_escapes = true;
                     at += 2;
                 }
+                [b'\\', ..] if self.is_sheet => {
+                    self.open_cell.as_mut()?.has_escapes = true;
+                    at += 2;
+                }
                 [b'"', ..] => return Some((self.open_cell.take()?, at)),
                 _ => at += 1,
             }
@@ -264,6 +271,12 @@ impl Cells {
                 let at = start + found;
                 let is_escape = matches!(self.text.as_bytes()[at..end], [_, b'"' | b'\\', ..]);
                 self.text.extend_from_within(start..at);
+                if self.is_sheet && !is_escape {
+                    let is_return = self.text.as_bytes()[at + 1] == b'r';
+                    self.text.push(if is_return { '\r' } else { '\n' });
+                    start = at + 2;
+                    continue;
+                }
                 start = at + usize::from(is_escape);
                 self.text.extend_from_within(start..=start);
                 start += 1;
@@ -323,6 +336,7 @@ impl Cells {
             cells: &self.cells,
             between_commas: self.delimiter == b',',
             is_filled: self.is_filled,
+            sheet_bytes: if self.is_sheet { self.row_bytes } else { 0 },
         }
     }
 

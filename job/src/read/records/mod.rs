@@ -1,4 +1,4 @@
-//! The second stage of reading: finds the records of a table or of JSON, and their members, whose values are still text.
+//! The second stage of reading: finds the records of a table, of JSON or of XML, and their members, whose values are still text.
 //!
 //! A reader depends only on its input and its own state, so two instances can run side by side. None waits for a byte after the record
 //! that it returns.
@@ -11,6 +11,7 @@ mod header;
 mod lines;
 mod markers;
 mod quotes;
+pub(crate) mod sheet;
 pub(crate) mod table;
 mod width;
 
@@ -18,6 +19,7 @@ pub use header::{Layout, Wanted};
 
 use crate::read::other_formats;
 use crate::read::stream::Stream;
+use crate::read::xml::{Outline, Xml};
 use encoding_rs::Encoding;
 use events::Events;
 use lines::Lines;
@@ -46,7 +48,7 @@ pub(crate) struct Malformed {
 }
 
 /// The most bytes of one record, and of the empty lines between two.
-const MAX_RECORD_BYTES: usize = 32 << 20;
+pub(crate) const MAX_RECORD_BYTES: usize = 32 << 20;
 
 /// One record of a file.
 pub struct Found<'r, 't> {
@@ -76,7 +78,7 @@ enum Checks {
     Declared,
 }
 
-/// Finds the records of one file, which is a table, JSON or plain text.
+/// Finds the records of one file, which is a table, JSON, XML or plain text.
 pub struct Records {
     pub(crate) stream: Stream,
     format: Format,
@@ -88,6 +90,7 @@ enum Format {
     Table(Box<Table>),
     Events(Box<Events>),
     Lines(Box<Lines>),
+    Xml(Box<Xml>),
 }
 
 impl Records {
@@ -108,19 +111,36 @@ impl Records {
             ));
         }
         let unreadable = |error| Unusable::read(name, &error);
-        let mut window = Window::for_records(options.encoding, MAX_RECORD_BYTES);
-        let input = &mut stream.input;
+        let of_sheet = stream
+            .is_workbook()
+            .then(|| sheet::open(&mut stream, options));
+        let of_sheet = of_sheet.transpose().map_err(unreadable)?;
+        let options = of_sheet.as_ref().unwrap_or(options);
+        let declared = stream.declared.filter(|_| options.text.is_none());
+        let mut window = Window::for_records(options.encoding.or(declared), MAX_RECORD_BYTES);
         let first = match options.text {
             Some(_) => Some(&[][..]),
-            None => first_line(&mut window, input).map_err(unreadable)?,
+            None => first_line(&mut window, &mut stream.input).map_err(unreadable)?,
         };
         let is_blank = first.is_none();
-        if let Some(format) = first.and_then(other_formats::of_text) {
+        let names_element = options.records.is_some() && matches!(first, Some([b'<', ..]));
+        let other = first
+            .filter(|_| of_sheet.is_none())
+            .and_then(other_formats::of_text);
+        if names_element || matches!(other, Some("XML" | "OFX")) {
+            let xml = Xml::new(name, window, Box::new(stream.take_input()), options);
+            return Ok(Records {
+                stream,
+                format: Format::Xml(xml.into()),
+                is_blank,
+            });
+        } else if let Some(format) = other {
             let problem = format!(
                 "it is {format}, which pasc does not read; ask for an export as CSV or JSON"
             );
             return Err(Unusable::file(name, problem));
         }
+        let input = &mut stream.input;
         for _ in 0..options.table.skipped_lines.unwrap_or(0) {
             if window.at(input, 0).map_err(unreadable)?.is_none() {
                 return Err(Unusable::file(
@@ -174,6 +194,7 @@ impl Records {
             Format::Table(table) => table.read(&mut self.stream.input, take),
             Format::Events(events) => events.read(&mut self.stream.input, take),
             Format::Lines(lines) => lines.read(&mut self.stream.input, take),
+            Format::Xml(xml) => xml.read(take),
         }
     }
 
@@ -181,7 +202,7 @@ impl Records {
     pub(crate) fn rows(&self) -> Option<&Table> {
         match &self.format {
             Format::Table(table) => Some(table),
-            Format::Events(_) | Format::Lines(_) => None,
+            Format::Events(_) | Format::Lines(_) | Format::Xml(_) => None,
         }
     }
 
@@ -191,6 +212,7 @@ impl Records {
             Format::Table(table) => table.malformed.take(),
             Format::Events(events) => events.malformed.take(),
             Format::Lines(lines) => lines.malformed.take(),
+            Format::Xml(xml) => xml.malformed.take(),
         }
     }
 
@@ -199,7 +221,7 @@ impl Records {
         match &self.format {
             Format::Table(table) => matches!(table.checks, Checks::Seen | Checks::Moved),
             Format::Events(events) => matches!(events.checks, Checks::Seen | Checks::Moved),
-            Format::Lines(_) => false,
+            Format::Lines(_) | Format::Xml(_) => false,
         }
     }
 
@@ -208,13 +230,14 @@ impl Records {
             Format::Table(table) => table.window.encoding(),
             Format::Events(events) => events.objects.window.encoding(),
             Format::Lines(lines) => lines.window.encoding(),
+            Format::Xml(xml) => xml.window().encoding(),
         }
     }
 
     pub(crate) fn doubt_at_start(&self) -> Option<Doubt> {
         match &self.format {
             Format::Table(table) => table.doubt_at_start(),
-            Format::Events(_) | Format::Lines(_) => None,
+            Format::Events(_) | Format::Lines(_) | Format::Xml(_) => None,
         }
     }
 
@@ -222,7 +245,7 @@ impl Records {
         match &self.format {
             Format::Table(table) => table.doubts_at_end(),
             Format::Lines(lines) => Vec::from_iter(lines.doubt_at_end(ends_inside_line)),
-            Format::Events(_) => Vec::new(),
+            Format::Events(_) | Format::Xml(_) => Vec::new(),
         }
     }
 
@@ -230,14 +253,14 @@ impl Records {
     pub(crate) fn decimal_comma(&self) -> Option<&str> {
         match &self.format {
             Format::Table(table) => table.decimal_comma.as_deref(),
-            Format::Events(_) | Format::Lines(_) => None,
+            Format::Events(_) | Format::Lines(_) | Format::Xml(_) => None,
         }
     }
 
     pub(crate) fn escaped_formula(&self, is_unused: &dyn Fn(&str) -> bool) -> Option<Doubt> {
         match &self.format {
             Format::Table(table) => table.escaped_formula(is_unused),
-            Format::Events(_) | Format::Lines(_) => None,
+            Format::Events(_) | Format::Lines(_) | Format::Xml(_) => None,
         }
     }
 
@@ -252,6 +275,7 @@ impl Records {
             Format::Table(table) => table.line,
             Format::Events(events) => events.objects.line(),
             Format::Lines(lines) => lines.line,
+            Format::Xml(xml) => xml.line,
         }
     }
 
@@ -260,7 +284,23 @@ impl Records {
         match &self.format {
             Format::Table(table) => Some((table.layout, table.own_names())),
             Format::Lines(lines) => Some((Layout::default(), &lines.names)),
-            Format::Events(_) => None,
+            Format::Events(_) | Format::Xml(_) => None,
+        }
+    }
+
+    pub fn is_sheet(&self) -> bool {
+        self.stream.is_workbook()
+    }
+
+    pub fn is_xml(&self) -> bool {
+        matches!(self.format, Format::Xml(_))
+    }
+
+    /// Reads a whole file of XML, instead of its records.
+    pub fn outline(&mut self) -> Result<Option<Outline>, Unusable> {
+        match &mut self.format {
+            Format::Xml(xml) => xml.outline().map(Some),
+            _ => Ok(None),
         }
     }
 
@@ -268,7 +308,7 @@ impl Records {
     pub fn header(&self) -> Option<&str> {
         match &self.format {
             Format::Table(table) => Some(table.without_check(table.header.as_deref()?)),
-            Format::Events(_) | Format::Lines(_) => None,
+            Format::Events(_) | Format::Lines(_) | Format::Xml(_) => None,
         }
     }
 
@@ -284,12 +324,12 @@ impl Records {
     pub(crate) fn notes(&self) -> Vec<Phrase> {
         match &self.format {
             Format::Table(table) => table.notes(),
-            Format::Events(_) | Format::Lines(_) => Vec::new(),
+            Format::Events(_) | Format::Lines(_) | Format::Xml(_) => Vec::new(),
         }
     }
 }
 
-/// The first line that is not blank; `None` if there is none. JSON may have no line break, so there this gives only the first byte.
+/// The first line that is not blank; `None` if there is none. JSON and XML may have no line break, so there this gives only a start.
 fn first_line<'w>(
     window: &'w mut Window,
     input: &mut impl BufRead,
@@ -302,6 +342,15 @@ fn first_line<'w>(
                 window.line_end(input, at)?
             }
             Some(b'{' | b'[') => at + 1,
+            Some(b'<' | b'O') => {
+                let mut end = at;
+                while end < at + other_formats::MAX_START_BYTES
+                    && window.at(input, end)?.is_some_and(|byte| byte != b'\n')
+                {
+                    end += 1;
+                }
+                end
+            }
             Some(_) => window.line_end(input, at)?,
         };
         return Ok(Some(&window.bytes()[at..end]));

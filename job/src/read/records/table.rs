@@ -6,6 +6,7 @@ use super::cells::{Cells, Flaw};
 use super::header::{self, Layout, Wanted};
 use super::markers::Markers;
 use super::quotes::{Quotes, Separator};
+use super::sheet::Errors;
 use super::width::Width;
 use super::{Checks, Options, Scanned, counted, text_of};
 use crate::formulas;
@@ -65,6 +66,8 @@ pub(crate) struct Table {
     unescapes: bool,
     /// The first line of each column that has one.
     escaped_formulas: BTreeMap<usize, u64>,
+    /// Set if it is a sheet of a workbook.
+    errors: Option<Errors>,
 }
 
 /// What a row of a table is.
@@ -91,6 +94,7 @@ impl Table {
         layout.delimiter = options.table.delimiter.or(layout.delimiter);
         if let Some(names) = wanted.filter(|names| !layout.is_named && !names.is_empty())
             && options.table.delimiter.is_some()
+            && !options.table.is_sheet
         {
             header::check_delimiter(&mut window, input, &options.table, names)
                 .map_err(unreadable)?;
@@ -144,6 +148,7 @@ impl Table {
             decimal_comma: None,
             unescapes: options.table.unescapes,
             escaped_formulas: BTreeMap::new(),
+            errors: Errors::of(options),
         };
         if !options.table.has_no_header && table.next_row(input)? {
             let names = table
@@ -202,7 +207,13 @@ impl Table {
         if let Err(expected) = self.width.check(&self.cells, self.line) {
             return Err(self.wrong_width(expected));
         }
-        if !self.cells.is_plain {
+        if let Some(errors) = &self.errors {
+            if let Some(reason) = errors.find(&self.cells.under(&self.names)) {
+                let (name, line) = (&self.name, self.line);
+                let text = phrase!("{name}:{line}: {}", reason);
+                return Err(self.refuse(reason, text));
+            }
+        } else if !self.cells.is_plain {
             self.check_quotes();
             if memchr(b'\'', self.cells.row().as_bytes()).is_some() {
                 self.check_formulas();
@@ -348,10 +359,15 @@ impl Table {
         let row = self.cells.row();
         let (name, line, found) = (&self.name, self.line, cited(row));
         let text = phrase!("{name}:{line}: {reason} in {found}; {}", advice);
+        self.refuse(reason.into(), text)
+    }
+
+    #[cold]
+    fn refuse(&mut self, reason: Phrase, text: Phrase) -> Problem {
         self.malformed = Some(Malformed {
             line: self.line,
-            text: row.into(),
-            reason: reason.into(),
+            text: self.cells.row().into(),
+            reason,
         });
         Problem::Malformed(text)
     }
@@ -563,6 +579,7 @@ impl Table {
     pub(super) fn notes(&self) -> Vec<Phrase> {
         let mut parts = Vec::new();
         match self.layout.delimiter {
+            _ if self.errors.is_some() => {}
             None | Some(b',') => {}
             Some(b';') => parts.push("semicolons between columns".into()),
             Some(b'\t') => parts.push("tabs between columns".into()),

@@ -115,7 +115,7 @@ impl Run {
         let program = job
             .program
             .as_deref()
-            .map(|path| as_seen(folder, path).display().to_string());
+            .map(|path| as_seen(job.own_folder(), path).display().to_string());
         Run {
             number,
             pasc: VERSION.to_owned(),
@@ -218,6 +218,11 @@ impl RunResult {
             settings: words::of(args),
             sha256: String::new(),
         }
+    }
+
+    /// If so, another computer may compress it to other bytes.
+    pub(crate) fn is_workbook(&self) -> bool {
+        self.file.to_ascii_lowercase().ends_with(".xlsx")
     }
 
     pub(crate) fn is_numbered(&self) -> bool {

@@ -27,6 +27,8 @@ pub struct Row<'t> {
     pub between_commas: bool,
     /// Whether none of its cells can be empty.
     pub is_filled: bool,
+    /// In a sheet of a workbook: the length of the row as it is written. Otherwise 0.
+    pub sheet_bytes: usize,
 }
 
 /// The members of a JSON object, or the elements of an array.
@@ -124,8 +126,26 @@ impl<'t> Row<'t> {
     /// `None` if the row lacks the cell.
     #[inline]
     pub(crate) fn verbatim(&self, index: usize) -> Option<Verbatim<'t>> {
+        if let Some(number) = self.number(index) {
+            return Verbatim::of_json(number, false);
+        }
         let text = self.text.get(self.cells.get(index)?.clone())?;
         Some(Verbatim::of_cell(text, self.between_commas))
+    }
+
+    /// A cell of a sheet, if it has no quotes.
+    #[inline]
+    pub fn bare(&self, index: usize) -> Option<&'t str> {
+        let start = self.cells.get(index)?.start;
+        let is_bare = start < self.sheet_bytes && !self.text.as_bytes()[..start].ends_with(b"\"");
+        is_bare.then(|| self.cell(index))
+    }
+
+    /// A number of a sheet is spelt as in JSON, whatever the settings for the spelling of texts.
+    #[inline]
+    fn number(&self, index: usize) -> Option<&'t str> {
+        let is_number = |text: &&str| matches!(text.as_bytes(), [b'-' | b'0'..=b'9', ..]);
+        self.bare(index).filter(is_number)
     }
 }
 
@@ -143,6 +163,7 @@ impl<'r, 't> Fields<'r, 't> {
     #[inline(always)]
     pub fn value(&self, index: usize) -> Value<'r, 't> {
         match self {
+            Fields::Row(row) if let Some(number) = row.number(index) => Raw::Json(number).into(),
             Fields::Row(row) => Value::from(Raw::Cell {
                 text: row.cell(index),
                 between_commas: row.between_commas,

@@ -43,6 +43,7 @@ fn role(command: &str, argument: &str, matches: &ArgMatches) -> Role {
         (_, "junit") => FileKind::Junit,
         (_, "lcov") => FileKind::Lcov,
         (_, "log") => FileKind::SimulationLog,
+        (_, "outcome") => FileKind::Outcome,
         (_, "record_outputs") => FileKind::ExpectedOutputs,
         _ => return Role::Input,
     })

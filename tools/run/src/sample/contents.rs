@@ -8,12 +8,12 @@ use indexmap::IndexMap;
 use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
 use pasc_job::feed::skippable;
+use pasc_job::read::xml::statement;
 use pasc_job::read::{Found, Records};
 use pasc_traces::Problem;
 use pasc_traces::options::Options;
 use pasc_traces::plan::path::named;
-use pasc_traces::records::members::Members;
-use pasc_traces::records::members::minified;
+use pasc_traces::records::members::{Member, Members, Raw, minified};
 use pasc_traces::spelling::names::alike;
 use std::collections::BTreeSet;
 use std::path::Path;
@@ -31,6 +31,7 @@ pub(super) struct Contents {
     pub(super) trace: (String, String),
     /// Those of a table.
     pub(super) columns: u64,
+    pub(super) is_sheet: bool,
     pub(super) rows: Rows,
     pub(super) repeats: Repeats,
     pub(super) remarks: Option<Remarks>,
@@ -56,17 +57,32 @@ impl Contents {
     ) -> Result<Contents, Failed> {
         let mut records = open(path, options)?;
         let mut survey = Survey::new(options);
-        let mut contents = Contents::default();
+        survey.has_only_strings = records.is_xml();
+        let is_statement = records.is_xml() && options.records.is_none();
+        let mut contents = Contents {
+            is_sheet: records.is_sheet(),
+            ..Contents::default()
+        };
         let mut first = Vec::new();
         let mut progress = Progress::of("record");
         loop {
             let read = records.read(|found| {
                 survey.records = contents.records;
-                add(&mut survey, &mut contents.messages, options, &found)?;
+                let of_entry = is_statement.then(|| entry_members(&found));
+                let members = of_entry.as_deref().unwrap_or(found.members);
+                add(
+                    &mut survey,
+                    &mut contents.messages,
+                    options,
+                    &Found { members, ..found },
+                )?;
                 contents.rows.add(&found);
                 contents.repeats.add(&found);
                 if first.len() < COPIED_RECORDS {
-                    first.push(String::from_utf8_lossy(found.text).into_owned());
+                    first.push(match contents.is_sheet {
+                        true => object_of(&found),
+                        false => String::from_utf8_lossy(found.text).into_owned(),
+                    });
                 }
                 Ok(())
             });
@@ -136,6 +152,34 @@ impl Contents {
     }
 }
 
+/// The usual keys of a bank statement's entry, with values that give them the types that fit every statement.
+fn entry_members<'t>(found: &Found<'_, 't>) -> Vec<Member<'t>> {
+    let usual = found
+        .members
+        .iter()
+        .filter(|it| it.name != statement::ENTRY);
+    let typical = usual.map(|Member { name, value }| Member {
+        name: name.clone(),
+        value: match statement::TEXTS.contains(&&**name) {
+            true => Raw::Json("\"text\""),
+            false => *value,
+        },
+    });
+    typical.collect()
+}
+
+/// A row of a sheet as JSON, where its numbers stay numbers.
+fn object_of(found: &Found) -> String {
+    let members = found.members.iter().map(|Member { name, value }| {
+        let value = match *value {
+            Raw::Json(json) => json.to_owned(),
+            Raw::Cell { text, .. } => serde_json::Value::from(text).to_string(),
+        };
+        format!("{}: {value}", serde_json::Value::from(&**name))
+    });
+    format!("{{{}}}", Vec::from_iter(members).join(", "))
+}
+
 /// Adds a record to the shape of its message.
 fn add(
     survey: &mut Survey,
@@ -194,7 +238,7 @@ fn copy(records: &Records, options: &Options, first: &[String]) -> (String, Stri
         text.extend(first.iter().flat_map(|line| [line, "\n"]));
         return ("trace.txt".to_owned(), text);
     }
-    if let Some((layout, names)) = records.table() {
+    if let Some((layout, names)) = records.table().filter(|_| !records.is_sheet()) {
         let delimiter = char::from(layout.delimiter.unwrap_or(b',')).to_string();
         let footer = options.table.footer.as_ref().map(|footer| {
             let in_column = footer.split_once('=').and_then(|(column, label)| {

@@ -2,7 +2,7 @@
 
 use crate::cli::files::FileArgs;
 use chardetng::{EncodingDetector, Iso2022JpDetection, Utf8Detection};
-use pasc_job::read::{intake, unpack};
+use pasc_job::read::{Stream, intake};
 use pasc_traces::BYTE_ORDER_MARK;
 use pasc_traces::spelling::cited;
 use std::io::{self, BufRead, Read};
@@ -13,9 +13,11 @@ const ENOUGH_BYTES: usize = 1 << 18;
 
 /// Returns a note that lets the user check the suggestion.
 pub(super) fn find(path: &Path, args: &mut FileArgs) -> io::Result<Option<String>> {
-    let mut input = unpack(intake::open(path)?)?;
+    let stream = Stream::new(intake::open(path)?)?;
+    let (is_workbook, declared, mut input) = (stream.is_workbook(), stream.declared, stream.input);
     let (mut line, mut text) = (Vec::new(), Vec::new());
     while args.encoding.is_none()
+        && !is_workbook
         && text.len() < ENOUGH_BYTES
         && input
             .by_ref()
@@ -31,6 +33,19 @@ pub(super) fn find(path: &Path, args: &mut FileArgs) -> io::Result<Option<String
     let is_utf8 = str::from_utf8(&text)
         .err()
         .is_none_or(|error| error.error_len().is_none());
+    // Some banks declare an old encoding, and write UTF-8.
+    if let Some(declared) = declared.filter(|it| it.name() != "UTF-8") {
+        let note = format!(
+            "note: the file declares {}, but seems to be UTF-8; see `encoding` in pasc.toml",
+            declared.name()
+        );
+        let is_wrong = is_utf8 && !text.is_empty();
+        args.encoding = args
+            .encoding
+            .take()
+            .or(is_wrong.then(|| "utf-8".to_owned()));
+        return Ok(is_wrong.then_some(note));
+    }
     if is_utf8 || text.starts_with(BYTE_ORDER_MARK) || text.contains(&0) {
         return Ok(None);
     }

@@ -1,4 +1,4 @@
-//! Finds the layout of a sample: plain text, a table with or without a header, or JSON that may wrap its records.
+//! Finds the layout of a sample: plain text, a table with or without a header, XML, or JSON that may wrap its records.
 
 use super::{names, open};
 use crate::cli::files::FileArgs;
@@ -40,8 +40,20 @@ pub(super) fn find(path: &Path, args: &mut FileArgs) -> Result<Detected, Failed>
     let mut records = open(path, &args.options()?)?;
     let mut detected = Detected::default();
     let mut message = "Event";
+    let outline = records.outline()?;
     match records.table() {
         _ if args.layout.is_some() => {}
+        _ if outline.as_ref().is_some_and(|it| it.is_statement) && args.records.is_none() => {
+            message = "Entry"
+        }
+        _ if let Some(outline) = outline => {
+            message = "Record";
+            args.records.get_or_insert_with(|| outline.records());
+        }
+        Some((mut layout, _)) if records.is_sheet() => {
+            (message, layout.delimiter) = ("Row", None);
+            detected = add_table(layout, args);
+        }
         Some((layout, header)) if may_be_text && is_plain_text(path, layout, header) => {
             args.layout = Some(TextLayout::Lines);
         }
@@ -107,7 +119,9 @@ fn is_access_log(path: &Path, args: &FileArgs) -> Result<bool, Failed> {
     const LINES: usize = 9;
     let mut options = args.options()?;
     options.text = Some(Text::AccessLog);
-    let mut records = open(path, &options)?;
+    let Ok(mut records) = open(path, &options) else {
+        return Ok(false);
+    };
     let mut balance = 0;
     for _ in 0..LINES {
         match records.read(|_| ()) {

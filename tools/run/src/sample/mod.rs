@@ -110,7 +110,13 @@ impl Request<'_> {
     }
 
     fn read(&self, args: &FileArgs) -> Result<Contents, Failed> {
-        Contents::read(self.path, &args.options()?, self.skips_malformed)
+        let mut options = args.options()?;
+        if let Some(records) = &args.records
+            && let Some(outline) = open(self.path, &options)?.outline()?
+        {
+            options.lists = outline.lists(records);
+        }
+        Contents::read(self.path, &options, self.skips_malformed)
     }
 
     /// `None` unless these rows are certainly not records, and settings can leave out exactly them. Their values then decide no type.
@@ -190,7 +196,10 @@ impl Request<'_> {
                 "it is unclear where the table starts; give `--skip-lines COUNT` and `--delimiter`",
             ));
         }
-        self.check_copy(&plan, sample.trace.1.clone())?;
+        // The copy of a sheet is JSON, which has no numbers of columns.
+        if !contents.is_sheet {
+            self.check_copy(&plan, sample.trace.1.clone())?;
+        }
         sample.notes.extend(declarations.notes());
         if declarations.has_times_near_1970() {
             sample.options.print.durations = Some(DurationForm::Time);

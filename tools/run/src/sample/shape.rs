@@ -58,6 +58,8 @@ pub(super) struct Survey<'o> {
     pub(super) line: u64,
     /// The records before it.
     pub(super) records: u64,
+    /// Whether every value is a string, as in XML.
+    pub(super) has_only_strings: bool,
 }
 
 impl<'o> Survey<'o> {
@@ -67,6 +69,7 @@ impl<'o> Survey<'o> {
             shapes: 0,
             line: 0,
             records: 0,
+            has_only_strings: false,
         }
     }
 
@@ -132,7 +135,12 @@ impl<'o> Survey<'o> {
             count: 0,
             nulls: 0,
             is_late: self.records >= super::COPIED_RECORDS as u64,
-            values: Values::new(&field, Spelling::of_field(settings, is_field), has_own_unit),
+            values: Values::new(
+                &field,
+                Spelling::of_field(settings, is_field),
+                has_own_unit,
+                self.has_only_strings,
+            ),
             object: None,
             element: None,
             is_too_deep: false,

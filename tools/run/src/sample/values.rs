@@ -138,13 +138,13 @@ impl fmt::Display for Example {
 }
 
 impl Values {
-    pub(super) fn new(field: &str, given: Spelling, has_own_unit: bool) -> Values {
+    pub(super) fn new(field: &str, given: Spelling, has_own_unit: bool, has_cells: bool) -> Values {
         Values {
             nulls_given: given.nulls.clone(),
             count: 0,
             bools: 0,
             string: None,
-            has_cells: false,
+            has_cells,
             has_blanks: false,
             nulls: BTreeSet::new(),
             numbers: Numbers::new(given.clone()),

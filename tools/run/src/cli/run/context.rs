@@ -12,6 +12,7 @@ use pasc_console::report::{quoted, record, say};
 use pasc_console::review::Review;
 use pasc_job::machine::Subject;
 use pasc_job::plan::Delivery;
+use pasc_job::read::intake::command::is_command;
 use pasc_job::resume::Start;
 use pasc_traces::doubt::Cause;
 use pasc_vm::extension::observer;
@@ -59,7 +60,9 @@ pub(super) fn run_reviewed(both: [&Request; 2], context: &Context) -> Result<Cod
         return run_in(mode, both, context);
     }
     if request.job.files().any(|trace| {
-        trace.as_os_str() == "-" || trace.metadata().is_ok_and(|found| !found.is_file())
+        trace.as_os_str() == "-"
+            || is_command(trace)
+            || trace.metadata().is_ok_and(|found| !found.is_file())
     }) {
         return Err(Failed::usage(
             "each `--mode` reads the trace again, so it must be a regular file",

@@ -1,6 +1,6 @@
 //! Works out what the arguments of `pasc run` ask for: which job, and whether its results may replace their files.
 
-use super::{RunArgs, recorded};
+use super::{RunArgs, parts, recorded};
 use crate::project::may_be_trace;
 use crate::run::{StateForm, StatsForm};
 use pasc_console::exit::Failed;
@@ -55,10 +55,10 @@ impl Request {
             ));
         }
         let names_program = args.file.as_ref().is_some_and(is_program);
-        if names_program && !args.choice.input.is_empty() {
-            return Err(Failed::usage(
-                "with `--input`, the job file names the program; leave it out here",
-            ));
+        if let Some(option) = args.option_for_job().filter(|_| names_program) {
+            return Err(Failed::usage(format!(
+                "with `{option}`, the job file names the program; leave it out here"
+            )));
         }
         let Some(path) = args.job_file().filter(|_| !names_program) else {
             return Request::of_program(args);
@@ -68,7 +68,14 @@ impl Request {
             test: None,
             options: args.options.clone(),
             files: args.files(first.chain(&args.more))?,
-            has_only_given_files: args.recount.is_given() && !args.recount.looks_at_inputs(),
+            has_only_given_files: args.list_parts
+                || args.recount.is_given() && !args.recount.looks_at_inputs(),
+            json_inputs: args
+                .json_input
+                .iter()
+                .map(|(name, _)| name.clone())
+                .collect(),
+            lacks_parts: false,
         };
         Request::of_file(args.clone(), path, changes)
     }
@@ -115,7 +122,7 @@ impl Request {
 
     pub(super) fn of_file(args: RunArgs, path: &Path, changes: Changes) -> Result<Request, Failed> {
         let advice = "name a program and its inputs, as in `PROGRAM --trace FILE`, or a job file with `--job FILE`";
-        let file = job_file_at(path, advice)?;
+        let file = job_file_at(path, advice)?.with_data(args.choice.data.as_deref())?;
         let mut job = file.job(&changes)?;
         let given = &args.options;
         if given.output.is_some() || given.print.checksums || !given.recorded.only.is_empty() {
@@ -147,7 +154,11 @@ impl Request {
         mode: ModeName,
         hash_key: Option<[u64; 2]>,
     ) -> Result<Plan, Failed> {
-        Plan::new(&self.job, programs, mode, hash_key).map_err(|failed| match &self.origin {
+        let job = match &self.origin {
+            Some((_, changes)) if !changes.lacks_parts => &parts::verified(&self.job)?,
+            _ => &self.job,
+        };
+        Plan::new(job, programs, mode, hash_key).map_err(|failed| match &self.origin {
             Some((file, changes)) => file.locate(changes, failed),
             None => failed,
         })
@@ -215,7 +226,7 @@ impl Request {
             return None;
         }
         let state = self.job.state.as_ref()?;
-        let mut places = Places::new(self.job.file.as_ref()?, state);
+        let mut places = Places::new(self.job.file.as_ref()?, self.job.data.as_deref(), state);
         places.starts_empty = args.new_state;
         if let Some(other) = &args.from {
             places.old.clone_from(other);
@@ -298,6 +309,18 @@ pub(crate) fn job_file_at(path: &Path, advice: &str) -> Result<JobFile, Failed> 
 }
 
 impl RunArgs {
+    /// A given option that makes sense only for a job file.
+    fn option_for_job(&self) -> Option<&'static str> {
+        let options = [
+            ("--input", !self.choice.input.is_empty()),
+            ("--json-input", !self.json_input.is_empty()),
+            ("--data", self.choice.data.is_some()),
+        ];
+        options
+            .into_iter()
+            .find_map(|(name, is_given)| is_given.then_some(name))
+    }
+
     /// The job file, if the command runs a job. After `--trace *.csv`, the second file stands where a program would.
     fn job_file(&self) -> Option<&Path> {
         let usual = Path::new(file::NAME);
@@ -305,7 +328,7 @@ impl RunArgs {
         match &self.file {
             _ if self.choice.job.is_some() => self.choice.job.as_deref(),
             Some(file) if file::is_job_name(file) => Some(file),
-            _ if !self.choice.input.is_empty() => Some(usual),
+            _ if self.option_for_job().is_some() => Some(usual),
             Some(file) if may_be_trace(file) && has_job() => Some(usual),
             None if self.options.recorded.process.is_empty() => Some(usual),
             _ => None,
@@ -318,7 +341,7 @@ impl RunArgs {
         further: impl Iterator<Item = &'a PathBuf>,
     ) -> Result<Vec<(Option<String>, PathBuf)>, Failed> {
         let mut files = Vec::from_iter(self.trace.iter().map(|file| (None, file.clone())));
-        let named = self.choice.input.iter();
+        let named = self.choice.input.iter().chain(&self.json_input);
         files.extend(named.map(|(name, file)| (Some(name.clone()), file.into())));
         let options = files.len();
         let name = files.last().and_then(|(name, _)| name.clone());

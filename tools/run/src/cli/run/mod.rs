@@ -2,6 +2,8 @@
 
 mod context;
 mod describe;
+mod outcome;
+mod parts;
 mod plan;
 mod recorded;
 mod recount;
@@ -32,6 +34,7 @@ use pasc_job::code_check;
 use pasc_job::machine::Subject;
 use pasc_job::options::{FAULTS, JobArgs, assignment};
 use pasc_job::plan::Delivery;
+use pasc_job::read::intake::command;
 use pasc_vm::record::contents::Contents;
 use recount::RecountArgs;
 use std::collections::BTreeSet;
@@ -92,6 +95,9 @@ struct JobChoice {
     /// Job file to use [default: pasc.toml]; with a program, only its parameters and limits
     #[arg(long, value_name = "FILE")]
     job: Option<PathBuf>,
+    /// Folder for the job's inputs, state and results [default: that of the job file]
+    #[arg(long, value_name = "FOLDER")]
+    data: Option<PathBuf>,
     /// Read this file or pattern for an input of the job, instead of its own; can be repeated
     #[arg(long, value_name = "NAME=FILE", value_parser = assignment)]
     input: Vec<(String, String)>,
@@ -113,6 +119,15 @@ pub struct RunArgs {
     trace: Vec<PathBuf>,
     #[command(flatten)]
     choice: JobChoice,
+    /// Like `--input`, for JSON in place of another format; the input's settings for the layout and encoding do not apply
+    #[arg(long, value_name = "NAME=FILE", value_parser = assignment)]
+    json_input: Vec<(String, String)>,
+    /// Write what the run has read, written and doubted to this file as JSON, also if it fails
+    #[arg(long, value_name = "FILE")]
+    outcome: Option<PathBuf>,
+    /// Instead of running a job with `parts-of`, print how to compute each of its parts
+    #[arg(long)]
+    list_parts: bool,
     /// Print the results of a job instead of writing their files
     #[arg(long)]
     dry_run: bool,
@@ -200,7 +215,20 @@ pub trait NodeSupport: Sync {
 pub type ParseAgain<'a> = &'a (dyn Fn() -> Result<RunArgs, Failed> + Sync);
 
 pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<Code, Failed> {
-    let both = [args, &parse()?];
+    let again = parse()?;
+    let run = || run_both([args, &again], parse, node);
+    match (&args.outcome, &again.outcome) {
+        (Some(first), Some(second)) => outcome::describe([first, second], run),
+        _ => run(),
+    }
+}
+
+fn run_both(
+    both: [&RunArgs; 2],
+    parse: ParseAgain,
+    node: &dyn NodeSupport,
+) -> Result<Code, Failed> {
+    let [args, _] = both;
     let compare = || twice("an argument", |side| Ok::<_, Failed>(both[side]));
     compare()?;
     if args.options.protection.mode != [ModeName::Plain] {
@@ -211,6 +239,9 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
         pasc_traces::inputs::release(expected);
     }
     let mut requests = both_requests(|side| Request::new(both[side]))?;
+    if args.list_parts {
+        return parts::list(&requests[0].job);
+    }
     if requests.iter().any(Request::wants_two_cores)
         && requests[0].conflict().is_none()
         && use_two_cores(&requests)?
@@ -227,6 +258,7 @@ pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<
     if let Some(note) = recorded::forgotten(request) {
         say(note);
     }
+    command::allow(requests.each_ref().map(|it| it.job.commands()));
     let review = Review::new(args.accept, args.full);
     let ended = recount::with_history(requests.each_ref(), Context::new(node, &review));
     compare()?;

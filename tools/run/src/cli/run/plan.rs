@@ -74,6 +74,9 @@ fn plan(
     }
     plan.reports = reports(args.state, args.stats);
     plan.replaces = args.replace;
+    if args.outcome.is_some() {
+        plan.keep_summary(request.job.sha256(programs));
+    }
     if args.inspect.is_given() {
         plan.policy.allow_all_that_read();
     }

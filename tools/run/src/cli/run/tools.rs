@@ -66,7 +66,15 @@ impl ReplayArgs {
             words::of(&self.doubts),
             words::of(&self.files),
         ];
-        job.chain(inputs).chain(others.concat()).collect()
+        let data = self
+            .choice
+            .data
+            .iter()
+            .map(|it| format!("--data={}", it.display()));
+        job.chain(data)
+            .chain(inputs)
+            .chain(others.concat())
+            .collect()
     }
 }
 

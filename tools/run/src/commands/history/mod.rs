@@ -36,6 +36,9 @@ pub struct HistoryArgs {
     /// Job file to use [default: pasc.toml]
     #[arg(long, value_name = "FILE", global = true)]
     job: Option<PathBuf>,
+    /// Folder with the job's inputs, state and results [default: that of the job file]
+    #[arg(long, value_name = "FOLDER", global = true)]
+    data: Option<PathBuf>,
     #[command(flatten)]
     inspect: InspectArgs,
     #[command(subcommand)]
@@ -109,11 +112,12 @@ pub fn history(args: &HistoryArgs, again: &HistoryArgs) -> Result<Code, Failed> 
 
 fn places(args: &HistoryArgs) -> Result<Places, Failed> {
     let path = args.job.as_deref().unwrap_or(Path::new(file::NAME));
-    let job = job_file_at(path, "name a job file with `--job FILE`")?;
+    let job =
+        job_file_at(path, "name a job file with `--job FILE`")?.with_data(args.data.as_deref())?;
     let state = job
         .state_file()
         .ok_or_else(|| Failed::in_file(&job.path, "only a job with a `state` has a history"))?;
-    Ok(Places::new(&job.path, state))
+    Ok(Places::new(&job.path, job.data.as_deref(), &state))
 }
 
 /// Prints the text on which both sides agree, as the last step of a command.

@@ -7,7 +7,7 @@ use pasc_job::options::settings::Setting;
 const COMMENTS: [(&str, &str); 20] = [
     ("as =", "the message that each record becomes"),
     ("time-field =", "sets `now`"),
-    ("records =", "the array that holds the records"),
+    ("records =", "the path to the records"),
     ("layout = \"lines", "each line is a record"),
     ("layout = \"access", "the usual log of nginx and Apache"),
     (

@@ -33,7 +33,7 @@ pub struct NewArgs {
     /// Create a service that runs on three nodes, with a cluster file
     #[arg(long)]
     replicated: bool,
-    /// Declare a message that fits every record of this CSV, TSV, JSON or log file
+    /// Declare a message that fits every record of this table, workbook, bank statement, log, or file of JSON or XML
     #[arg(long, value_name = "FILE", conflicts_with = "replicated")]
     sample: Option<PathBuf>,
     /// With `--sample`: copy the first records into the project as a test, which git will commit

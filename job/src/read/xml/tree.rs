@@ -1,0 +1,204 @@
+//! One record of XML in memory, and the JSON object that stands for it.
+
+use super::walker::{Element, Step};
+use crate::read::records::MAX_RECORD_BYTES;
+use pasc_traces::bounded::too_large;
+use pasc_traces::json::quote;
+use pasc_traces::spelling::names::{alike, folded};
+use std::io;
+use std::ops::Range;
+
+/// The record's own element is the node 0.
+#[derive(Default)]
+pub(super) struct Tree {
+    /// An element is followed by its attributes, and then by its children.
+    nodes: Vec<Node>,
+    /// Their names and texts.
+    strings: String,
+    open: Vec<usize>,
+    pub(super) keeps_spaces: bool,
+    /// The names of the elements that become arrays.
+    pub(super) lists: Vec<String>,
+}
+
+struct Node {
+    name: Range<usize>,
+    /// `None` for `xsi:nil`.
+    text: Option<Range<usize>>,
+    /// The index after its last part.
+    end: usize,
+    is_attribute: bool,
+}
+
+impl Tree {
+    pub(super) fn is_open(&self) -> bool {
+        !self.open.is_empty()
+    }
+
+    /// The first step starts a new record.
+    pub(super) fn take(&mut self, step: Step, element: &Element) -> io::Result<()> {
+        if step == Step::Start {
+            if !self.is_open() {
+                self.nodes.clear();
+                self.strings.clear();
+            }
+            self.open.push(self.nodes.len());
+            self.push(&element.name, "", false);
+            for (name, value) in &element.attributes {
+                self.push(name, value, true);
+            }
+        } else if let Some(index) = self.open.pop() {
+            let text = match self.keeps_spaces && !element.has_children {
+                true => &element.text,
+                false => element.text.trim_ascii(),
+            };
+            self.nodes[index].text = (!element.is_nil).then(|| self.keep(text));
+            if step == Step::End {
+                self.nodes[index].end = self.nodes.len();
+            }
+        }
+        if self.strings.len() + 8 * self.nodes.len() > MAX_RECORD_BYTES {
+            return Err(too_large("a record", MAX_RECORD_BYTES));
+        }
+        Ok(())
+    }
+
+    fn keep(&mut self, text: &str) -> Range<usize> {
+        self.strings.push_str(text);
+        self.strings.len() - text.len()..self.strings.len()
+    }
+
+    fn push(&mut self, name: &str, text: &str, is_attribute: bool) {
+        let node = Node {
+            name: self.keep(name),
+            text: Some(self.keep(text)),
+            end: self.nodes.len() + 1,
+            is_attribute,
+        };
+        self.nodes.push(node);
+    }
+
+    fn name(&self, node: usize) -> &str {
+        &self.strings[self.nodes[node].name.clone()]
+    }
+
+    fn text(&self, node: usize) -> &str {
+        &self.strings[self.nodes[node].text.clone().unwrap_or_default()]
+    }
+
+    /// Its attributes and children.
+    fn parts(&self, node: usize) -> impl Iterator<Item = usize> + Clone {
+        let is_inside = move |part: &usize| *part < self.nodes[node].end;
+        let first = Some(node + 1).filter(is_inside);
+        std::iter::successors(first, move |part| {
+            Some(self.nodes[*part].end).filter(is_inside)
+        })
+    }
+
+    /// The texts at a path such as `Amt.Ccy`, except empty ones.
+    pub(super) fn texts(&self, path: &str) -> Vec<&str> {
+        let mut found = Vec::new();
+        self.collect(0, path, &mut found);
+        found
+    }
+
+    fn collect<'t>(&'t self, node: usize, path: &str, found: &mut Vec<&'t str>) {
+        let (name, rest) = path.split_once('.').unwrap_or((path, ""));
+        for part in self
+            .parts(node)
+            .filter(|part| self.name(*part).eq_ignore_ascii_case(name))
+        {
+            match rest {
+                "" => found.extend(Some(self.text(part).trim_ascii()).filter(|it| !it.is_empty())),
+                _ => self.collect(part, rest, found),
+            }
+        }
+    }
+
+    /// A repeated element gives a repeated key, so that a field which reads it is an error.
+    pub(super) fn write_object(&self, node: usize, out: &mut String) {
+        out.push('{');
+        let mut written_lists = Vec::new();
+        for part in self.parts(node) {
+            let name = self.name(part);
+            if self.nodes[part].is_attribute || !self.lists.iter().any(|list| alike(list, name)) {
+                self.write_member(part, out);
+            } else if !written_lists.contains(&name) {
+                written_lists.push(name);
+                write_key(&[name], out);
+                self.write_array(self.parts(node).filter(|it| self.name(*it) == name), out);
+            }
+        }
+        if !self.text(node).is_empty() {
+            write_key(&["text"], out);
+            self.write_text(node, out);
+        }
+        out.push('}');
+    }
+
+    fn write_member(&self, node: usize, out: &mut String) {
+        let name = self.name(node);
+        write_key(&[name], out);
+        if self.parts(node).any(|part| !self.nodes[part].is_attribute) {
+            return self.write_object(node, out);
+        }
+        self.write_text(node, out);
+        for attribute in self.parts(node) {
+            write_key(&[name, ".", self.name(attribute)], out);
+            self.write_text(attribute, out);
+        }
+    }
+
+    fn write_array(&self, nodes: impl Iterator<Item = usize>, out: &mut String) {
+        let mut elements = Vec::from_iter(nodes);
+        if let [only] = elements[..]
+            && self.is_wrapper(only)
+        {
+            elements = self
+                .parts(only)
+                .filter(|it| !self.nodes[*it].is_attribute)
+                .collect();
+        }
+        out.push('[');
+        for node in elements {
+            out.extend((!out.ends_with('[')).then_some(','));
+            match self.parts(node).next() {
+                Some(_) => self.write_object(node, out),
+                None => self.write_text(node, out),
+            }
+        }
+        out.push(']');
+    }
+
+    /// Whether it is empty, or an element such as `entries` that holds only elements such as `entry`.
+    fn is_wrapper(&self, node: usize) -> bool {
+        let plural = folded(self.name(node));
+        let is_singular = |part: usize| {
+            let name = folded(self.name(part));
+            plural.len() > name.len() && plural.starts_with(name.trim_end_matches('y'))
+        };
+        let mut children = self
+            .parts(node)
+            .filter(|part| !self.nodes[*part].is_attribute);
+        let is_bare = self.parts(node).next().is_none();
+        self.text(node).is_empty()
+            && (is_bare || children.clone().next().is_some() && children.all(is_singular))
+    }
+
+    fn write_text(&self, node: usize, out: &mut String) {
+        match self.nodes[node].text {
+            Some(_) => quote(self.text(node), out),
+            None => out.push_str("null"),
+        }
+    }
+}
+
+/// Follows the `{` of an object, or one of its values.
+pub(super) fn write_key(parts: &[&str], out: &mut String) {
+    out.extend((!out.ends_with('{')).then_some(','));
+    match parts {
+        [name] => quote(name, out),
+        _ => quote(&parts.concat(), out),
+    }
+    out.push(':');
+}
