@@ -12,7 +12,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import openpyxl  # type: ignore[import-untyped]
-from harness import PASC, argument_parser, heading, new_directory, row, verdict
+from harness import PASC, argument_parser, heading, isolate, new_directory, row, verdict
 
 PROGRAM = """use std.date
 use std.decimal
@@ -89,7 +89,9 @@ JOBS: list[tuple[str, str, str, Callable[[Path], Iterator[str]]]] = [
 def main() -> None:
     parser = argument_parser(__doc__)
     parser.add_argument("--rows", type=int, nargs="+", default=[1000, 100_000], help="the sizes of the files")
-    sizes = {count: new_directory("formats") for count in parser.parse_args().rows}
+    options = parser.parse_args()
+    isolate()
+    sizes = {count: new_directory(str(count)) for count in options.rows}
     for count, folder in sizes.items():
         write_inputs(folder, count)
     heading("job", *(title for count in sizes for title in [f"{count:,} rows, ms", "over Python"]))

@@ -61,7 +61,10 @@ class Outcome:
 
     def result(self, message: str) -> Path:
         """The file that the run has written for this type of message."""
-        return Path({result.message: result.file for result in self.results}[message])
+        files = {result.message: result.file for result in self.results}
+        if message not in files:
+            raise KeyError(f"the run has written no result for {message}, but for: {', '.join(files) or 'nothing'}")
+        return Path(files[message])
 
 
 class RunFailed(Exception):

@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 import math
 from collections.abc import Iterable, Mapping
+from ctypes import c_float
 from datetime import date, time, timedelta
 from decimal import Decimal
 from pathlib import Path
@@ -24,7 +25,8 @@ def as_json(value: Any) -> str:
     if isinstance(value, int):
         return str(int(value))
     if isinstance(value, float):
-        return repr(float(value)) if math.isfinite(value) else "null" if math.isnan(value) else f'"{value}"'
+        # pandas turns a column of ints into floats as soon as one is missing, and an id must stay the same.
+        return repr(float(value)).removesuffix(".0") if math.isfinite(value) else "null" if math.isnan(value) else f'"{value}"'
     if isinstance(value, Decimal):
         return f"{value:f}" if value.is_finite() else "null" if value.is_nan() else f'"{value}"'
     if isinstance(value, (date, time)):
@@ -48,15 +50,27 @@ def as_param(value: Any) -> str:
     return str(json.loads(text)) if text.startswith('"') else text
 
 
+def widened(values: list[Any], dtype: object) -> list[Any]:
+    """Gives each float of 32 bits its shortest digits, so that 19.99 does not arrive as 19.989999771118164."""
+    if str(dtype).lower() not in ("float32", "float", "float[pyarrow]"):
+        return values
+
+    def shortest(value: float) -> float:
+        candidates = (float(f"{value:.{digits}g}") for digits in range(1, 10))
+        return next((candidate for candidate in candidates if c_float(candidate).value == value), value)
+
+    return [None if value is None else shortest(value) for value in values]
+
+
 def columns_of(frame: Any) -> list[tuple[object, Iterable[Any]]]:
     if hasattr(frame, "get_columns"):  # Polars
-        return [(column.name, column.to_list()) for column in frame.get_columns()]
+        return [(column.name, widened(column.to_list(), column.dtype)) for column in frame.get_columns()]
     if hasattr(frame, "itercolumns"):  # PyArrow
-        return [(name, frame[index].to_pylist()) for index, name in enumerate(frame.column_names)]
-    if hasattr(frame, "reset_index"):  # pandas
+        return [(name, widened(frame[index].to_pylist(), frame[index].type)) for index, name in enumerate(frame.column_names)]
+    if hasattr(frame, "reset_index") and hasattr(frame, "columns"):  # pandas
         if any(name is not None and name not in frame.columns for name in frame.index.names):
             frame = frame.reset_index()
-        return [(name, column.astype(object).where(column.notna(), None).tolist()) for name, column in frame.items()]
+        return [(name, widened(column.astype(object).where(column.notna(), None).tolist(), column.dtype)) for name, column in frame.items()]
     raise TypeError(f"an input must be a path, a list of paths or a data frame, and not {type(frame).__name__}")
 
 

@@ -71,6 +71,19 @@ def test_data_frames_keep_their_values_whatever_the_layout_of_the_files(job):
     assert pasc.run(job, inputs={"pay": frame[:0]}).result("Pay").read_text() == HEADER
 
 
+def test_floats_arrive_as_they_are_shown(job):
+    columns = {"who": [1002.0], "amount": [19.99], "day": [date(2030, 1, 31)], "count": [1]}
+    for given in [pandas.DataFrame(columns).astype({"amount": "float32"}), polars.DataFrame(columns).cast({"amount": polars.Float32})]:
+        assert pasc.run(job, inputs={"pay": given}).result("Pay").read_text() == HEADER + "1002,19.99,2030-01-31,1\n"
+
+
+def test_a_state_leaves_out_what_an_earlier_frame_had(job):
+    (job / "pasc.toml").write_text('state = "a.state"\n' + JOB.format("csv").replace("as =", 'key = "who"\nas ='))
+    frame = pandas.DataFrame({"who": ["a", "b"], "amount": [1, 2], "day": ["2030-01-01"] * 2, "count": [1, 2]})
+    pasc.run(job, inputs={"pay": frame[:1]}, options=["--new-state"])
+    assert pasc.run(job, inputs={"pay": frame}).result("Pay").read_text() == HEADER + "b,2,2030-01-01,2\n"
+
+
 def test_a_failure_has_its_outcome(job):
     old = pasc.run(job).result("Pay").read_text()
     frame = pandas.DataFrame({"who": ["a", "b"], "amount": ["1", "x"], "day": ["2030-01-01"] * 2, "count": [1, 2]})

@@ -79,10 +79,14 @@ pub fn export(
                     "-" => format!("stdin-{number}"),
                     name => name.to_owned(),
                 };
-                files.push((
-                    Path::new("inputs").join(inside(&name)),
-                    copies.read(&file.version.sha256)?,
-                ));
+                let bytes = copies.read(&file.version.sha256)?;
+                let mut path = Path::new("inputs").join(inside(&name));
+                if files.iter().any(|it| it.0 == path && it.1 != bytes) {
+                    path = Path::new("inputs")
+                        .join(inside(&input.name))
+                        .join(inside(&name));
+                }
+                files.push((path, bytes));
             }
         }
         files.push(("program.pascb".into(), copies.read(&run.program_sha256)?));

@@ -46,6 +46,8 @@ pub struct Identity {
     pub(crate) overlap: Option<Overlap>,
     pub(crate) scope: Option<Scope>,
     pub(crate) has_key: bool,
+    /// In lower case.
+    pub(crate) sheet: Option<String>,
     pub(crate) reuses_name: bool,
     /// Whether a job with a state reads it in every run.
     pub(crate) is_table: bool,
@@ -72,6 +74,7 @@ pub(crate) struct Seen {
     pub(crate) name: String,
     /// `None` for a pipe.
     pub(crate) place: Option<PathBuf>,
+    pub(crate) sheet: Option<String>,
     /// See [`places::Locator::is_astray`].
     pub(crate) is_astray: bool,
     /// Whether it is a version that a recount has replaced. It has the entries of the records that no longer count.
@@ -145,10 +148,16 @@ impl Identity {
             overlap: args.overlap.or(has_key.then_some(Overlap::Skip)),
             scope: args.source,
             has_key,
+            sheet: args.sheet.as_ref().map(|it| it.trim().to_lowercase()),
             forced: forced.map(|path: PathBuf| resolved(&path)).collect(),
             recipe: stamp(recipe.join("\n").as_bytes()),
             ..Identity::default()
         }
+    }
+
+    /// Each sheet of a workbook counts like a file of its own. Without the setting, there was only one.
+    pub(crate) fn reads_sheet(&self, sheet: &Option<String>) -> bool {
+        self.sheet.is_none() || sheet.is_none() || self.sheet == *sheet
     }
 
     /// Whether the user has said that all records of this file are new.

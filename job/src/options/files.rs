@@ -208,8 +208,10 @@ impl FileArgs {
         self.message.is_some() || self.type_field.is_some()
     }
 
-    /// For JSON Lines in place of the files that these options describe.
+    /// For JSON in place of the files that these options describe. Its folder says nothing about its source.
     pub(crate) fn drop_layout(&mut self) {
+        self.source.get_or_insert(Scope::Input);
+        self.sheet = None;
         (self.records, self.layout, self.encoding) = (None, None, None);
         (self.delimiter, self.skip_lines, self.footer) = (None, None, None);
     }

@@ -26,4 +26,4 @@ pub(crate) use parser::as_seen;
 pub use parser::{Files, FinishedFile, Form, Parser, Remarks, Step};
 pub use reader::Reader;
 pub use records::{Found, Layout, Records, Wanted};
-pub use stream::{Stream, sha256_of, unpack};
+pub use stream::{Stream, unpack};

@@ -1,14 +1,12 @@
 //! The first stage of reading: unpacks gzip, and refuses binary formats.
 
+use crate::read::declaration;
 use crate::read::other_formats::{BINARY, WORKBOOKS};
 use crate::read::tally::{SharedTally, Tallied};
-use crate::read::{declaration, intake};
-use crate::state::history::copies::version_of;
 use encoding_rs::Encoding;
 use flate2::bufread::GzDecoder;
 use pasc_traces::frames;
 use std::io::{self, BufRead, BufReader, Cursor, ErrorKind, Read};
-use std::path::Path;
 
 const BUFFER_BYTES: usize = 1 << 16;
 const GZIP: &[u8] = b"\x1f\x8b";
@@ -16,11 +14,6 @@ const GZIP: &[u8] = b"\x1f\x8b";
 /// The bytes that the digest of a file covers.
 pub fn unpack(source: Box<dyn Read + Send>) -> io::Result<BufReader<Box<dyn Read + Send>>> {
     Ok(Stream::new(source)?.input)
-}
-
-/// That digest, in hexadecimal.
-pub fn sha256_of(path: &Path) -> io::Result<String> {
-    Ok(version_of(unpack(intake::open(path)?)?)?.sha256)
 }
 
 /// The unpacked bytes of one file.

@@ -192,7 +192,10 @@ impl<'a> Memory<'a> {
                         .map(|part| (**file, part));
                 }
             }
-            if let Some((file, part)) = hit {
+            let sources = &self.plan.reading.sources;
+            if let Some((file, part)) = hit
+                && sources[file.source].identity.reads_sheet(&old.sheet)
+            {
                 self.learn_from(index, file, part);
             }
         }
@@ -330,6 +333,7 @@ impl<'a> Memory<'a> {
                     .is_some_and(|it| reading.locator.is_astray(it, place.as_deref())),
                 is_retracted: file.replaced.is_some(),
                 place,
+                sheet: file.sheet.clone(),
                 origin: Origin::EarlierRun(file.run),
                 learned,
             }

@@ -68,7 +68,7 @@ impl Survey {
             std::mem::take(&mut survey.counted),
             std::mem::take(&mut survey.seen),
         );
-        let known = Counted::new(plan, (&counted, &seen), entries, &history.copies);
+        let known = Counted::new(plan, &found, (&counted, &seen), entries, &history.copies);
         let (mut skipped, mut quiet) = (Vec::new(), Vec::new());
         for (index, input) in job.inputs.iter().enumerate() {
             let mut read = Vec::new();

@@ -12,7 +12,7 @@ use foldhash::HashMap;
 use pasc_console::exit::{Code, Failed};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::shown;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 pub(super) enum Comparison {
@@ -36,6 +36,8 @@ pub(super) struct Counted<'a> {
     /// Their indices by their SHA-256, and those of the versions that still count by their place.
     by_digest: BTreeMap<&'a str, Vec<usize>>,
     by_place: BTreeMap<&'a Path, Vec<usize>>,
+    /// The name of each input with the place of each file that it has today.
+    listed: BTreeSet<(&'a str, &'a Option<PathBuf>)>,
 }
 
 fn folder_of(place: &Option<PathBuf>) -> Option<&Path> {
@@ -45,6 +47,7 @@ fn folder_of(place: &Option<PathBuf>) -> Option<&Path> {
 impl<'a> Counted<'a> {
     pub(super) fn new(
         plan: &'a Plan,
+        found: &'a [Found],
         (files, seen): (&'a [CountedFile], &'a [Seen]),
         entries: &'a Stored,
         copies: &'a Copies,
@@ -57,7 +60,9 @@ impl<'a> Counted<'a> {
                 by_place.entry(&**place).or_default().push(index);
             }
         }
+        let input = |file: &Found| &*plan.reading.sources[file.source].identity.input;
         Counted {
+            listed: found.iter().map(|it| (input(it), &it.place)).collect(),
             plan,
             files,
             seen,
@@ -83,8 +88,9 @@ impl<'a> Counted<'a> {
         }
         let versions = file.place.as_deref().and_then(|it| self.by_place.get(it));
         let is_own = |index: &usize| {
-            let learned = self.files[*index].learned.as_ref();
-            learned.is_none_or(|it| it.input == identity.input)
+            let CountedFile { learned, sheet, .. } = &self.files[*index];
+            identity.reads_sheet(sheet)
+                && learned.as_ref().is_none_or(|it| it.input == identity.input)
         };
         self.compare_versions(
             file,
@@ -101,7 +107,10 @@ impl<'a> Counted<'a> {
     fn makes_known(&self, index: usize, file: &Found) -> bool {
         let (counted, seen) = (&self.files[index], &self.seen[index]);
         let identity = self.identity(file);
-        if counted.rows.is_some() {
+        // Two inputs can read different parts of one file.
+        let input = &*seen.learned.input;
+        let is_shared = input != identity.input && self.listed.contains(&(input, &file.place));
+        if counted.rows.is_some() || is_shared || !identity.reads_sheet(&counted.sheet) {
             false
         } else if file.place.is_some() && seen.place == file.place {
             // Otherwise somebody has reverted a correction.

@@ -44,6 +44,7 @@ impl Carried {
         let ledger = feed.ledger();
         for seen in &ledger.files[header.files.len()..] {
             let mut counted = self.counted(seen.origin).ok_or(Damaged("an input"))?;
+            counted.sheet.clone_from(&seen.sheet);
             if counted.replaced.is_none() {
                 counted.records = seen.learned.entries;
             }

@@ -26,7 +26,7 @@ use std::path::Path;
 use std::time::SystemTime;
 
 const MAGIC: [u8; 4] = *b"PSCJ";
-const FORMAT: u32 = 3;
+const FORMAT: u32 = 4;
 const PIECE_ENTRIES: usize = 1 << 14;
 
 #[derive(Clone, Default, PartialEq, Serialize, Deserialize)]
@@ -87,7 +87,8 @@ pub(crate) struct Setup {
 impl Header {
     pub fn format(&self) -> u32 {
         match (&self.history, &self.setup) {
-            (Some(_), _) => FORMAT,
+            _ if self.files.iter().any(|file| file.sheet.is_some()) => FORMAT,
+            (Some(_), _) => 3,
             (None, Some(_)) => 2,
             (None, None) => 1,
         }
@@ -100,6 +101,9 @@ impl Header {
 pub struct CountedFile {
     /// Relative to the job file where possible, and `-` for a pipe.
     pub file: String,
+    /// From format 4: the setting `sheet`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) sheet: Option<String>,
     pub run: u64,
     pub records: u64,
     /// The length and the digest after unpacking.
@@ -130,6 +134,7 @@ impl CountedFile {
     pub(crate) fn new(file: &str, run: u64, version: &Version) -> CountedFile {
         CountedFile {
             file: file.to_owned(),
+            sheet: None,
             run,
             records: 0,
             bytes: version.bytes,
@@ -178,7 +183,8 @@ pub fn is_state(path: &Path) -> bool {
 fn write_header(out: &mut dyn Write, header: &Header) -> io::Result<()> {
     let json = serde_json::to_vec(header)?;
     let length = (json.len() as u64).to_le_bytes();
-    let mut bytes = [&MAGIC[..], &FORMAT.to_le_bytes(), &length, &json].concat();
+    let format = header.format().max(3);
+    let mut bytes = [&MAGIC[..], &format.to_le_bytes(), &length, &json].concat();
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
     out.write_all(&bytes)
 }

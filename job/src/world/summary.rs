@@ -31,7 +31,7 @@ pub struct InputFile {
     pub input: String,
     pub file: String,
     pub sha256: String,
-    records: u64,
+    pub records: u64,
 }
 
 /// One that was written.

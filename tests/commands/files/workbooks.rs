@@ -157,6 +157,20 @@ fn an_error_or_a_formula_without_a_result_is_an_error() {
 }
 
 #[test]
+fn a_length_of_time_can_be_negative_or_longer_than_its_format_shows() {
+    let desk = Desk::echo("sheet_lengths", "took: duration");
+    let rows: &[&[&str]] = &[
+        &["took"],
+        &["0.5@h:mm"],
+        &["1@h:mm"],
+        &["1.5@h:mm"],
+        &["-0.25@[h]:mm"],
+    ];
+    let lengths = ["12h", "1d", "1d12h", "-6h"].map(|it| format!("{{\"took\": \"{it}\"}}\n"));
+    desk.reads(table(rows), "", &lengths.concat());
+}
+
+#[test]
 fn a_damaged_or_inflated_workbook_is_refused() {
     let desk = Desk::echo("sheet_damage", "n: int");
     let bytes = table(&[&["n"], &["12345"]]);
@@ -177,6 +191,33 @@ fn a_damaged_or_inflated_workbook_is_refused() {
     );
     let far = |text: String| text.replace("r=\"A2\"", "r=\"A4000000\"");
     desk.refuses(rewritten(&bytes, far), &["damaged"]);
+}
+
+#[test]
+fn repeated_cells_of_open_document_count_towards_the_limit() {
+    let with_rows = |count: u32| {
+        let cell = r#"<table:table-cell table:number-columns-repeated="90" office:value-type="float" office:value="7"/>"#;
+        let row = format!(
+            r#"<table:table-row table:number-rows-repeated="{count}">{cell}</table:table-row>"#
+        );
+        let filler = r#"<table:table-row table:number-rows-repeated="9999"><table:table-cell table:number-columns-repeated="9999"/></table:table-row>"#;
+        let mut zip = ZipWriter::new(Cursor::new(Vec::new()));
+        for (name, text) in [
+            ("mimetype", "application/vnd.oasis.opendocument.spreadsheet"),
+            ("META-INF/manifest.xml", "<manifest/>"),
+            (
+                "content.xml",
+                &format!(r#"<all><table:table table:name="a">{row}{filler}</table:table></all>"#),
+            ),
+        ] {
+            zip.start_file(name, SimpleFileOptions::default()).unwrap();
+            zip.write_all(text.as_bytes()).unwrap();
+        }
+        zip.finish().unwrap().into_inner()
+    };
+    let desk = Desk::echo("sheet_repeats", "column_90: int");
+    desk.reads(with_rows(1), "--no-header", "{\"column_90\": 7}");
+    desk.refuses(with_rows(1_000_000), &["too large"]);
 }
 
 #[test]

@@ -17,10 +17,12 @@ fn attributes_and_elements_are_fields() {
     1.250 </price><note>a &lt;<![CDATA[&b]]><!-- c -->&#228;</note></s:row>
   <row><id>2</id><price unit="">3</price><note xsi:nil="true"/><user userId="7"><tags><tag>x</tag><tag>y</tag></tags></user></row>
   <row id="3"><price unit="kg">4</price><user><user_id>8</user_id><tags>z</tags></user></row>
+  <row id="4"><price unit="">5</price><user user_id="9"><tags><count>2</count><tag>v</tag><tag>w</tag></tags></user></row>
 </s:rows>"#;
     let expected = r#"{"id": 1, "price": 1.25, "price_unit": "€ & $", "note": "a <&bä", "user": null, "line": 3}
 {"id": 2, "price": 3, "price_unit": "", "note": null, "user": {"user_id": 7, "tags": ["x", "y"]}, "line": 5}
 {"id": 3, "price": 4, "price_unit": "kg", "note": null, "user": {"user_id": 8, "tags": ["z"]}, "line": 6}
+{"id": 4, "price": 5, "price_unit": "", "note": null, "user": {"user_id": 9, "tags": ["v", "w"]}, "line": 7}
 "#;
     desk.reads(text, &format!("{ROWS} --column line=@line"), expected);
 }

@@ -121,3 +121,19 @@ fn a_history_keeps_its_output_and_never_starts_it_again() {
     desk.must("history verify");
     assert_eq!(desk.text("starts"), "\n\n");
 }
+
+#[test]
+fn a_history_writes_out_what_each_of_two_commands_has_printed() {
+    let desk = Desk::sums("command_two");
+    desk.write("more.csv", "who,amount\neve,4\n");
+    with_script(
+        &desk,
+        "state = 'a.state'",
+        "cat pay.csv",
+        "[input.more]\ncommand = ['cat', 'more.csv']\nas = 'Pay'",
+    );
+    desk.must("run --new-state");
+    desk.must("history show 1 --to old");
+    assert_eq!(desk.text("old/inputs/stdin-1"), PAYMENTS);
+    assert_eq!(desk.text("old/inputs/more/stdin-1"), desk.text("more.csv"));
+}

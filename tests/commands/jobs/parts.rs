@@ -11,7 +11,7 @@ const TOTAL: &str = "message Total { who: text, amount: Decimal }\nparam fee: De
 const JOB: &str = "program = 'total.pasc'\n[input.parts]\nparts-of = 'part.pasc.toml'\nfile = 'parts/*/outcome.json'\nas = 'Total'\n\
                    [output.Total]\nfile = 'total.csv'\n";
 
-/// Two of its three files give the same result.
+/// Two of its files give the same result, and two have no records.
 fn computed(name: &str, options: &str) -> Desk {
     let desk = Desk::new(&format!("job_parts_{name}"), SUMS);
     desk.make_folder("in");
@@ -22,6 +22,8 @@ fn computed(name: &str, options: &str) -> Desk {
         ("extra.csv", "who,amount\n"),
         ("in/1.csv", "who,amount\nann,1\nann,4\n"),
         ("in/2.csv", "who,amount\nann,2\nann,3\n"),
+        ("in/7.csv", "who,amount\n"),
+        ("in/8.csv", "who,amount\n"),
         ("in/[3].csv", "who,amount\nbob,20\n"),
     ] {
         desk.write(file, text);
@@ -118,6 +120,8 @@ fn any_loss_repetition_or_change_fails_the_total() {
         1,
         "is not the result",
     );
+    let keyed = PART.replace("[output", "key = 'who'\n[output");
+    with("part.pasc.toml", &keyed, 2, "sees only its own file");
     with("parts/0/part.jsonl", "", 1, "is not the result");
     with(
         "parts/0/outcome.json",

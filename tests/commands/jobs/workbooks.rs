@@ -1,4 +1,4 @@
-//! Results that are workbooks. `tests/python/module.py` opens one with another library.
+//! Workbooks in a state, and as results. `tests/python/module.py` opens one with another library.
 
 use super::{Desk, INPUT, PAYMENTS, SUMS};
 use crate::common::assert_has;
@@ -62,4 +62,85 @@ fn a_text_that_no_cell_can_hold_fails_the_run() {
         desk.fails(line, 5, &["totals.xlsx cannot be written", "`who`"]);
     }
     assert!(!desk.has("totals.xlsx"));
+}
+
+/// The sheets May and June, whose rows are amounts that Ann has paid.
+fn months(desk: &Desk, amounts: [&[i32]; 2]) {
+    let mut book = rust_xlsxwriter::Workbook::new();
+    for (name, amounts) in ["May", "June"].into_iter().zip(amounts) {
+        let sheet = book.add_worksheet().set_name(name).unwrap();
+        sheet.write_row(0, 0, ["who", "amount"]).unwrap();
+        sheet
+            .write_column(1, 0, amounts.iter().map(|_| "ann"))
+            .unwrap();
+        sheet.write_column(1, 1, amounts.iter().copied()).unwrap();
+    }
+    desk.write("book.xlsx", book.save_to_buffer().unwrap());
+}
+
+/// Each input has a name and a sheet.
+fn with_sheets(inputs: &[(&str, &str)]) -> String {
+    let inputs = inputs.iter().map(|(name, sheet)| {
+        format!("[input.{name}]\nfile = 'book.xlsx'\nsheet = '{sheet}'\nas = 'Pay'\n")
+    });
+    format!(
+        "state = 'a.state'\n{}[output.Total]\nfile = 'totals.csv'\n",
+        String::from_iter(inputs)
+    )
+}
+
+fn assert_total(desk: &Desk, total: i32) {
+    assert_eq!(
+        desk.text("totals.csv"),
+        format!("who,amount\nann,{total}\n")
+    );
+    desk.must("history verify");
+}
+
+#[test]
+fn each_sheet_counts_once_when_another_is_added_or_corrected() {
+    let desk = Desk::job("workbook_two_sheets", SUMS, &with_sheets(&[("may", "May")]));
+    months(&desk, [&[1, 2], &[10]]);
+    desk.must("run --new-state");
+    desk.set(&with_sheets(&[("may", "May"), ("june", "June")]));
+    desk.must("run");
+    assert_total(&desk, 13);
+    desk.fails("run", 5, &["nothing new"]);
+    months(&desk, [&[1, 2, 1000], &[110]]);
+    desk.must("run --recount");
+    assert_total(&desk, 1113);
+}
+
+#[test]
+fn an_input_can_move_on_to_the_next_sheet() {
+    let desk = Desk::job("workbook_next_sheet", SUMS, &with_sheets(&[("pay", "May")]));
+    months(&desk, [&[1, 2], &[]]);
+    desk.must("run --new-state");
+    desk.set(&with_sheets(&[("pay", "June")]));
+    months(&desk, [&[1, 2], &[10, 2]]);
+    desk.fails("run", 5, &["overlap"]);
+    months(&desk, [&[1, 2], &[10]]);
+    desk.must("run");
+    assert_total(&desk, 13);
+    desk.set(&with_sheets(&[("pay", "may")]));
+    desk.fails("run", 5, &["nothing new"]);
+}
+
+#[test]
+fn two_arrays_of_one_file_count_like_two_sheets() {
+    let job = |inputs: &[(&str, &str)]| {
+        with_sheets(inputs)
+            .replace("sheet", "records")
+            .replace("xlsx", "json")
+    };
+    let desk = Desk::job("two_arrays", SUMS, &job(&[("may", "may")]));
+    desk.write(
+        "book.json",
+        r#"{"may": [{"who": "ann", "amount": 1}], "june": [{"who": "ann", "amount": 10}]}"#,
+    );
+    desk.must("run --new-state");
+    desk.set(&job(&[("may", "may"), ("june", "june")]));
+    desk.must("run");
+    assert_total(&desk, 11);
+    desk.fails("run", 5, &["nothing new"]);
 }

@@ -131,6 +131,7 @@ impl<'a> Ledger<'a> {
             is_astray: reading.locator.is_astray(identity, place.as_deref()),
             is_retracted: false,
             place,
+            sheet: identity.sheet.clone(),
             origin,
             learned: Learned::of(identity, &[]),
         }
@@ -325,8 +326,9 @@ impl<'a> Ledger<'a> {
             };
         };
         let is_stored = matches!(first.origin, Origin::EarlierRun(_));
+        let is_same = left == right && identity.reads_sheet(&first.sheet);
         match identity.scope {
-            _ if is_stored && !identity.reuses_name && left == right => Relation::SameFile,
+            _ if is_stored && !identity.reuses_name && is_same => Relation::SameFile,
             Some(Scope::Input | Scope::Job) => Relation::SameSource,
             _ if Path::parent(left) == Path::parent(right) => Relation::SameSource,
             Some(Scope::Folder) if !first.is_astray && !second.is_astray => Relation::Separate,

@@ -3,6 +3,7 @@
 //! Semicolons separate the cells. Without quotes, a cell that starts with a digit or a minus is a number, and one that starts with `#` is
 //! an error. In quotes, a backslash escapes a quote, a backslash, `n` or `r`.
 
+mod archive;
 mod values;
 
 use calamine::{Data, DataRef, Reader, SheetType, Sheets};
@@ -20,9 +21,6 @@ use values::Kind;
 const MAX_FILE_BYTES: usize = 1 << 28;
 /// Of all parts of the archive, and of the table's text.
 const MAX_UNPACKED_BYTES: usize = 1 << 30;
-/// Spreadsheets reach about a fifth of this ratio. It applies from [`SMALL_BYTES`] on.
-const MAX_PACKING_RATIO: usize = 200;
-const SMALL_BYTES: usize = 1 << 26;
 const MAX_ROWS: u32 = 1 << 20;
 
 type Workbook<'b> = Sheets<Cursor<&'b [u8]>>;
@@ -80,7 +78,7 @@ fn open(bytes: &[u8]) -> io::Result<Workbook<'_>> {
             _ => damaged(error),
         });
     }
-    let parts = checked_parts(bytes)?;
+    let parts = archive::checked_parts(bytes)?;
     let has = |end: &str| parts.iter().any(|name| name.ends_with(end));
     if has("workbook.bin") {
         calamine::Xlsb::new(input)
@@ -90,36 +88,13 @@ fn open(bytes: &[u8]) -> io::Result<Workbook<'_>> {
         calamine::Xlsx::new(input)
             .map(Sheets::Xlsx)
             .map_err(damaged)
-    } else if has("content.xml") {
+    } else if has(archive::CONTENT) {
         calamine::Ods::new(input).map(Sheets::Ods).map_err(damaged)
     } else {
         Err(unfit(
             "it is a ZIP archive, and no workbook; unpack it, or let a job read it with `command = [\"unzip\", \"-p\", \"FILE\"]`",
         ))
     }
-}
-
-/// Checks the size and the CRC of each part, and returns their names. The library stops reading before it reaches a CRC.
-fn checked_parts(bytes: &[u8]) -> io::Result<Vec<String>> {
-    let mut archive = zip::ZipArchive::new(Cursor::new(bytes)).map_err(damaged)?;
-    let most = (MAX_PACKING_RATIO * bytes.len()).clamp(SMALL_BYTES, MAX_UNPACKED_BYTES);
-    let mut left = most as u64;
-    let mut names = Vec::new();
-    for index in 0..archive.len() {
-        let part = archive.by_index(index).map_err(damaged)?;
-        names.extend(
-            part.enclosed_name()
-                .map(|it| it.to_string_lossy().to_lowercase()),
-        );
-        let size = part.size();
-        left = left
-            .checked_sub(size)
-            .ok_or_else(|| too_large("the unpacked content of a workbook of this size", most))?;
-        if io::copy(&mut part.take(size + 1), &mut io::sink()).map_err(damaged)? != size {
-            return Err(damaged("a part does not have its stated size"));
-        }
-    }
-    Ok(names)
 }
 
 /// Without a setting, this is the only sheet that has a value.
@@ -174,6 +149,16 @@ fn visit(workbook: &mut Workbook, sheet: &str, take: Visitor) -> io::Result<()> 
                 value => value,
             };
             if !take(cell.pos, &value)? {
+                break;
+            }
+        }
+        return Ok(());
+    }
+    if let Sheets::Xlsb(workbook) = workbook {
+        let mut cells = workbook.worksheet_cells_reader(sheet).map_err(damaged)?;
+        while let Some(cell) = cells.next_cell().map_err(damaged)? {
+            if *cell.get_value() != DataRef::Empty && !take(cell.get_position(), cell.get_value())?
+            {
                 break;
             }
         }
@@ -245,9 +230,17 @@ impl Sheet {
         }
         let columns = self.cells.iter().map(|cell| cell.place.1);
         let last_column = columns.max().unwrap_or(0);
-        let times = self.cells.iter().filter(|cell| cell.kind == Kind::Time);
-        let mut with_times = BTreeSet::new();
-        with_times.extend(times.map(|cell| cell.place.1));
+        let columns_with = |kind: Kind| {
+            let mut columns = BTreeSet::new();
+            columns.extend(
+                self.cells
+                    .iter()
+                    .filter(|it| it.kind == kind)
+                    .map(|it| it.place.1),
+            );
+            columns
+        };
+        let (with_times, with_clocks) = (columns_with(Kind::Time), columns_with(Kind::Clock));
         let (mut out, mut line) = (Vec::new(), 0);
         let repeat = |out: &mut Vec<u8>, byte, count: u32| {
             make_room(out, count as usize).map(|()| out.resize(out.len() + count as usize, byte))
@@ -263,10 +256,17 @@ impl Sheet {
                 make_room(&mut out, 2 * text.len() + MIDNIGHT.len() + 2)?;
                 match kind {
                     Kind::Bare => out.extend(text),
-                    Kind::Date if with_times.contains(&column) => {
+                    Kind::Early(millis) if with_clocks.contains(&column) => {
+                        self.scratch.clear();
+                        values::clock((*millis).into(), &mut self.scratch);
+                        push_text(self.scratch.as_bytes(), &mut out);
+                    }
+                    Kind::Date | Kind::Early(_)
+                        if with_times.contains(&column) && !text.contains(&b' ') =>
+                    {
                         push_text(&[text, MIDNIGHT].concat(), &mut out);
                     }
-                    Kind::Date | Kind::Time | Kind::Text => push_text(text, &mut out),
+                    _ => push_text(text, &mut out),
                 }
             }
             repeat(&mut out, b';', last_column - column)?;

@@ -21,6 +21,10 @@ pub(super) enum Kind {
     Date,
     /// A date with a time of day.
     Time,
+    /// A time of day, or a length of time.
+    Clock,
+    /// A date in the first weeks of the calendar, with its milliseconds. Among clocks, it is a length of time instead.
+    Early(u32),
 }
 
 /// The value of a formula whose result was not saved.
@@ -104,23 +108,28 @@ fn serial(time: &ExcelDateTime, out: &mut String) -> Kind {
     let (year, month, day, hour, minute, second, milli) = time.to_ymd_hms_milli();
     let _ = write!(out, "{year:04}-{month:02}-{day:02}");
     let seconds = (u32::from(hour) * 60 + u32::from(minute)) * 60 + u32::from(second);
-    match 1000 * seconds + u32::from(milli) {
+    let kind = match 1000 * seconds + u32::from(milli) {
         0 => Kind::Date,
         millis => {
             out.push(' ');
             clock(millis.into(), out);
             Kind::Time
         }
-    }
+    };
+    u32::try_from((days * DAY_MS).round() as i64).map_or(kind, Kind::Early)
 }
 
-fn clock(millis: f64, out: &mut String) -> Kind {
+pub(super) fn clock(millis: f64, out: &mut String) -> Kind {
     let millis = millis.round() as i64;
-    let (sign, seconds) = (if millis < 0 { "-" } else { "" }, millis.abs() / 1000);
-    let (hours, minutes) = (seconds / 3600, seconds / 60 % 60);
-    let _ = write!(out, "{sign}{hours:02}:{minutes:02}:{:02}", seconds % 60);
-    if millis % 1000 != 0 {
-        let _ = write!(out, ".{:03}", millis.abs() % 1000);
+    if millis < 0 {
+        out.push_str(&pasc_traces::literal::duration(millis.saturating_mul(1000)));
+        return Kind::Clock;
     }
-    Kind::Text
+    let seconds = millis / 1000;
+    let (hours, minutes) = (seconds / 3600, seconds / 60 % 60);
+    let _ = write!(out, "{hours:02}:{minutes:02}:{:02}", seconds % 60);
+    if millis % 1000 != 0 {
+        let _ = write!(out, ".{:03}", millis % 1000);
+    }
+    Kind::Clock
 }

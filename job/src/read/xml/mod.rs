@@ -76,7 +76,9 @@ impl Path {
                 leads_to(path)
             }
         };
-        self.is_confirmed |= is_record || step == Step::End && !element.has_children && is_place();
+        self.is_confirmed = self.is_confirmed
+            || is_record
+            || step == Step::End && !element.has_children && is_place();
         is_record
     }
 }

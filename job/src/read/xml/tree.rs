@@ -152,12 +152,9 @@ impl Tree {
     fn write_array(&self, nodes: impl Iterator<Item = usize>, out: &mut String) {
         let mut elements = Vec::from_iter(nodes);
         if let [only] = elements[..]
-            && self.is_wrapper(only)
+            && let Some(items) = self.wrapped(only)
         {
-            elements = self
-                .parts(only)
-                .filter(|it| !self.nodes[*it].is_attribute)
-                .collect();
+            elements = items;
         }
         out.push('[');
         for node in elements {
@@ -170,19 +167,26 @@ impl Tree {
         out.push(']');
     }
 
-    /// Whether it is empty, or an element such as `entries` that holds only elements such as `entry`.
-    fn is_wrapper(&self, node: usize) -> bool {
+    /// The items of an element that is empty, or that is named like `entries` and has children such as `entry`.
+    fn wrapped(&self, node: usize) -> Option<Vec<usize>> {
         let plural = folded(self.name(node));
-        let is_singular = |part: usize| {
+        let ending = |part: usize| {
             let name = folded(self.name(part));
-            plural.len() > name.len() && plural.starts_with(name.trim_end_matches('y'))
+            let ending = plural.strip_prefix(name.trim_end_matches('y'));
+            ending.filter(|_| plural.len() > name.len())
         };
-        let mut children = self
-            .parts(node)
-            .filter(|part| !self.nodes[*part].is_attribute);
+        let mut items = Vec::from_iter(self.parts(node).filter(|it| !self.nodes[*it].is_attribute));
+        // Among other children, only a true plural marks the items.
+        if items.iter().any(|it| ending(*it).is_none()) {
+            items.retain(|it| {
+                matches!(
+                    ending(*it),
+                    Some("s" | "es" | "ies" | "ys" | "list" | "ylist")
+                )
+            });
+        }
         let is_bare = self.parts(node).next().is_none();
-        self.text(node).is_empty()
-            && (is_bare || children.clone().next().is_some() && children.all(is_singular))
+        (self.text(node).is_empty() && (is_bare || !items.is_empty())).then_some(items)
     }
 
     fn write_text(&self, node: usize, out: &mut String) {

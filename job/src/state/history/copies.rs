@@ -82,6 +82,11 @@ impl Origin {
     }
 }
 
+/// The digest of an input, after unpacking.
+pub fn sha256_of(path: &Path) -> io::Result<String> {
+    Ok(version_of(crate::read::unpack(crate::read::intake::open(path)?)?)?.sha256)
+}
+
 pub(crate) fn version_of(input: impl Read) -> io::Result<Version> {
     let mut input = BufReader::with_capacity(BUFFER_BYTES, input);
     let mut hasher = Sha256::new();

@@ -27,6 +27,8 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 pub(crate) const DAMAGED: Damaged = Damaged("the history");
+pub use copies::sha256_of;
+
 pub(crate) const VERSION: &str = env!("CARGO_PKG_VERSION");
 
 /// One side's view of a history.

@@ -31,7 +31,7 @@ fn a_state_of_another_job_kind_or_format_is_left_alone() {
     );
 
     let mut newer = desk.bytes("books.state");
-    newer[4] = 4;
+    newer[4] = 5;
     let end = 16 + u64::from_le_bytes(newer[8..16].try_into().unwrap()) as usize;
     let crc = crc32fast::hash(&newer[..end]);
     newer[end..end + 4].copy_from_slice(&crc.to_le_bytes());

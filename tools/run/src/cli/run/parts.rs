@@ -15,9 +15,9 @@ use pasc_job::file::{Changes, patterns};
 use pasc_job::job::{Input, Job};
 use pasc_job::options::files::Overlap;
 use pasc_job::plan::Plan;
-use pasc_job::read::sha256_of;
+use pasc_job::state::history::sha256_of;
 use serde_json::json;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 /// The job that computes the parts, as a single run on all files.
@@ -73,6 +73,14 @@ impl Whole {
                 "a job with parts can have no state, and must read nothing but regular files";
             return Err(Failed::in_file(path, problem));
         }
+        let skips = |it: &Input| {
+            let implied = (!it.args.key.is_empty()).then_some(Overlap::Skip);
+            it.args.overlap.or(implied) == Some(Overlap::Skip)
+        };
+        if job.inputs.last().is_some_and(skips) {
+            let problem = "a part sees only its own file, so it cannot leave out the records of others, as `key` and `overlap = \"skip\"` ask; remove that setting, or run the job as a whole";
+            return Err(Failed::in_file(path, problem));
+        }
         let mut whole = Whole {
             sha256: job.sha256(&programs),
             path: file.path,
@@ -126,9 +134,10 @@ impl Whole {
             .into_iter()
             .map(|it| self.read(it))
             .collect::<Result<_, _>>()?;
-        let mut parts = BTreeMap::new();
+        let (mut parts, mut empty) = (BTreeMap::new(), BTreeSet::new());
         for path in &input.files {
-            let (read, result) = self.part(path, input, &shared)?;
+            let (read, records, result) = self.part(path, input, &shared)?;
+            empty.extend((records == 0).then(|| read.2.clone()));
             if let Some((other, ..)) = parts.insert(read.1.clone(), (path, read.clone(), result)) {
                 let problem = format!(
                     "the part for {} is there twice; the other one is {}",
@@ -141,7 +150,9 @@ impl Whole {
         let (mut results, mut names) = (Vec::new(), BTreeMap::new());
         for file in split {
             let (own, shown) = (self.read(file)?, file.1.display());
-            if let Some(other) = names.insert(own.2.clone(), file.1) {
+            if let Some(other) = names.insert(own.2.clone(), file.1)
+                && !empty.contains(&own.2)
+            {
                 let problem = format!(
                     "it has the same content as {}, so its records would count twice",
                     other.display()
@@ -176,13 +187,13 @@ impl Whole {
         Ok(())
     }
 
-    /// What a part has read besides the shared files, and its result with the SHA-256 that this must have.
+    /// What a part has read besides the shared files, the number of those records, and its result with the SHA-256 that this must have.
     fn part(
         &self,
         path: &Path,
         input: &Input,
         shared: &[Read],
-    ) -> Result<(Read, (PathBuf, String)), Failed> {
+    ) -> Result<(Read, u64, (PathBuf, String)), Failed> {
         let wrong = |problem: String| Failed::file(path.display(), problem);
         let Outcome {
             exit_code, summary, ..
@@ -198,6 +209,7 @@ impl Whole {
                 "this part comes from another program, other settings or another version of pasc than {job} has here; compute it again"
             )));
         }
+        let records = summary.inputs.last().map_or(0, |it| it.records);
         let mut read = Vec::from_iter(
             summary
                 .inputs
@@ -212,7 +224,7 @@ impl Whole {
         let result = result
             .ok_or_else(|| wrong(format!("this part has no result for `as = \"{message}\"`")))?;
         let name = Path::new(&result.file).file_name().unwrap_or_default();
-        Ok((own, (path.with_file_name(name), result.sha256)))
+        Ok((own, records, (path.with_file_name(name), result.sha256)))
     }
 }
 
@@ -251,9 +263,7 @@ pub(super) fn list(total: &Job) -> Result<Code, Failed> {
             });
             let start = ["run".to_owned(), format!("--job={job}")];
             let files = sources.iter().chain(read.map(|(_, path)| path));
-            let files = std::collections::BTreeSet::from_iter(
-                files.map(|it| whole.name(it)).chain([job.clone()]),
-            );
+            let files = BTreeSet::from_iter(files.map(|it| whole.name(it)).chain([job.clone()]));
             let line = json!({
                 "input": input.name,
                 "folder": whole.folder().display().to_string(),
