@@ -5,15 +5,11 @@ use crate::options::printing::{Format, OutputArgs, PrintArgs};
 use crate::options::table::TableArgs;
 use crate::options::{HistoryArgs, JobArgs};
 use crate::read::intake::command::{self, Command};
-use crate::state::history::Run;
 use pasc_console::exit::Failed;
 use pasc_console::links::resolved;
-use pasc_traces::json::hex;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::phrase;
 use pasc_traces::phrase::setting;
-use pasc_vm::Program;
-use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -130,20 +126,6 @@ impl Job {
     pub fn commands(&self) -> BTreeMap<PathBuf, Command> {
         let named = |input: &Input| Some((command::name_for(&input.name), input.command.clone()?));
         self.inputs.iter().filter_map(named).collect()
-    }
-
-    /// Covers all that decides its results, except the inputs.
-    pub fn sha256(&self, programs: &[Program]) -> String {
-        let mut run = Run::of(self, 0);
-        run.program = format!(
-            "{:?}",
-            Vec::from_iter(programs.iter().map(Program::identity))
-        );
-        run.passed_params.clear();
-        run.results.iter_mut().for_each(|it| it.file.clear());
-        hex(&Sha256::digest(
-            serde_json::to_vec(&run).unwrap_or_default(),
-        ))
     }
 
     /// Whether any input holds another system's records.

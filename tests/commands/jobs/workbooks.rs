@@ -105,7 +105,7 @@ fn each_sheet_counts_once_when_another_is_added_or_corrected() {
     desk.set(&with_sheets(&[("may", "May"), ("june", "June")]));
     desk.must("run");
     assert_total(&desk, 13);
-    desk.fails("run", 5, &["nothing new"]);
+    desk.fails("run", 1, &["nothing new"]);
     months(&desk, [&[1, 2, 1000], &[110]]);
     desk.must("run --recount");
     assert_total(&desk, 1113);
@@ -118,12 +118,12 @@ fn an_input_can_move_on_to_the_next_sheet() {
     desk.must("run --new-state");
     desk.set(&with_sheets(&[("pay", "June")]));
     months(&desk, [&[1, 2], &[10, 2]]);
-    desk.fails("run", 5, &["overlap"]);
+    desk.fails("run", 1, &["has already counted"]);
     months(&desk, [&[1, 2], &[10]]);
     desk.must("run");
     assert_total(&desk, 13);
     desk.set(&with_sheets(&[("pay", "may")]));
-    desk.fails("run", 5, &["nothing new"]);
+    desk.fails("run", 1, &["nothing new"]);
 }
 
 #[test]
@@ -142,5 +142,5 @@ fn two_arrays_of_one_file_count_like_two_sheets() {
     desk.set(&job(&[("may", "may"), ("june", "june")]));
     desk.must("run");
     assert_total(&desk, 11);
-    desk.fails("run", 5, &["nothing new"]);
+    desk.fails("run", 1, &["nothing new"]);
 }

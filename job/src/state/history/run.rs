@@ -9,7 +9,10 @@ use crate::options::{InputArgs, JobArgs, words};
 use crate::read::as_seen;
 use crate::state::Places;
 use pasc_console::exit::Failed;
+use pasc_traces::json::hex;
+use pasc_vm::Program;
 use serde::{Deserialize, Serialize};
+use sha2::{Digest, Sha256};
 use std::collections::BTreeMap;
 use std::time::SystemTime;
 
@@ -86,6 +89,20 @@ impl RunInput {
 
     pub(crate) fn reuses_name(&self) -> bool {
         self.args().is_ok_and(|args| args.history.reuses_name)
+    }
+}
+
+impl Job {
+    /// Covers all that decides its results, except the inputs.
+    pub fn sha256(&self, programs: &[Program]) -> String {
+        let mut run = Run::of(self, 0);
+        let identities = Vec::from_iter(programs.iter().map(Program::identity));
+        run.program = format!("{identities:?}");
+        run.passed_params.clear();
+        run.results.iter_mut().for_each(|it| it.file.clear());
+        hex(&Sha256::digest(
+            serde_json::to_vec(&run).unwrap_or_default(),
+        ))
     }
 }
 
