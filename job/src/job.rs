@@ -75,7 +75,7 @@ pub struct Output {
     pub args: PrintArgs,
     pub(crate) table: TableArgs,
     pub(crate) is_gzipped: bool,
-    pub(crate) is_workbook: bool,
+    pub is_workbook: bool,
     pub(crate) is_replaceable: bool,
 }
 

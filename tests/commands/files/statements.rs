@@ -97,3 +97,15 @@ fn a_sample_of_one_kind_fits_the_other() {
     desk.must("test bank");
     desk.must("run --job bank --trace b.xml");
 }
+
+#[test]
+fn an_entry_is_never_taken_for_a_line_of_totals() {
+    let entries = [("Shop", "5"), ("Cafe", "5.5"), ("Total", "10.5")].map(|(name, amount)| {
+        format!("<STMTTRN><DTPOSTED>20300131<TRNAMT>-{amount}<NAME>{name}</STMTTRN>")
+    });
+    Desk::echo("statement_total", "amount: Decimal").reads(
+        format!("<OFX><STMTRS>{}</STMTRS></OFX>", entries.concat()),
+        "",
+        "{\"amount\": -5}\n{\"amount\": -5.5}\n{\"amount\": -10.5}\n",
+    );
+}

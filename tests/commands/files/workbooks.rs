@@ -238,3 +238,22 @@ fn a_sample_can_be_a_workbook() {
     desk.must("test rates");
     desk.must("run --job rates");
 }
+
+#[test]
+fn a_sample_can_repeat_the_name_of_a_column() {
+    let desk = Desk::new("sheet_sample_repeats", "");
+    desk.write(
+        "a.xlsx",
+        table(&[
+            &["Name", "Sum", "Sum", "'2"],
+            &["x", "1", "2", "3"],
+            &["y", "4", "5", "6"],
+        ]),
+    );
+    desk.must("new sums --sample a.xlsx --copy-records");
+    desk.must("test sums");
+    assert_has(
+        &desk.must("run --job sums").out,
+        r#"{"name": "y", "sum": 4, "sum_2": 5, "field_2": 6}"#,
+    );
+}

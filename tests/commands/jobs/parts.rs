@@ -122,6 +122,12 @@ fn any_loss_repetition_or_change_fails_the_total() {
     );
     let keyed = PART.replace("[output", "key = 'who'\n[output");
     with("part.pasc.toml", &keyed, 2, "sees only its own file");
+    with(
+        "part.pasc.toml",
+        &PART.replace("jsonl", "csv"),
+        2,
+        "ends in `.jsonl`",
+    );
     with("parts/0/part.jsonl", "", 1, "is not the result");
     with(
         "parts/0/outcome.json",

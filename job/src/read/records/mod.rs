@@ -292,6 +292,10 @@ impl Records {
         self.stream.is_workbook()
     }
 
+    pub(crate) fn is_statement(&self) -> bool {
+        matches!(&self.format, Format::Xml(xml) if xml.is_statement())
+    }
+
     pub fn is_xml(&self) -> bool {
         matches!(self.format, Format::Xml(_))
     }

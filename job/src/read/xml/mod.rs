@@ -119,6 +119,10 @@ impl Xml {
         self.walker.window()
     }
 
+    pub(crate) fn is_statement(&self) -> bool {
+        matches!(self.finder, Finder::Statement(_))
+    }
+
     /// Reads the whole file.
     pub(crate) fn outline(&mut self) -> Result<Outline, Unusable> {
         Outline::of(&mut self.walker).map_err(|error| self.unreadable(&error))

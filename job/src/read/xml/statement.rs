@@ -165,18 +165,21 @@ impl Statement {
         }
         // A reversal names the parties as the payment did that it takes back.
         let is_reversal = matches!(first(tree, &["RvslInd"]), "true" | "1");
-        let role = if is_debit == is_reversal {
-            "Dbtr"
+        let (party, account) = if is_debit == is_reversal {
+            ("RltdPties.Dbtr", "RltdPties.DbtrAcct")
         } else {
-            "Cdtr"
+            ("RltdPties.Cdtr", "RltdPties.CdtrAcct")
         };
-        let details = |paths: &[&str], separator: &str| {
-            let found = paths
-                .iter()
-                .map(|path| tree.texts(&format!("NtryDtls.TxDtls.{}", path.replace('*', role))));
-            found.flatten().collect::<Vec<_>>().join(separator)
+        let details = |start: &str, ends: &[&str], separator: &str| {
+            let mut all = String::new();
+            for end in ends {
+                tree.each_text(&["NtryDtls.TxDtls", start, end], &mut |text| {
+                    all.extend([if all.is_empty() { "" } else { separator }, text]);
+                });
+            }
+            all
         };
-        let mut memo = details(&["RmtInf.Ustrd"], " ");
+        let mut memo = details("RmtInf", &["Ustrd"], " ");
         if memo.is_empty() {
             memo = first(tree, &["AddtlNtryInf", "NtryDtls.TxDtls.AddtlTxInf"]).to_owned();
         }
@@ -186,13 +189,10 @@ impl Statement {
                 self.account.clone(),
                 first(tree, &["AcctSvcrRef"]).to_owned(),
                 first(tree, &["Amt.Ccy"]).to_owned(),
-                details(&["RltdPties.*.Nm", "RltdPties.*.Pty.Nm"], "; "),
-                details(
-                    &["RltdPties.*Acct.Id.IBAN", "RltdPties.*Acct.Id.Othr.Id"],
-                    "; ",
-                ),
+                details(party, &["Nm", "Pty.Nm"], "; "),
+                details(account, &["Id.IBAN", "Id.Othr.Id"], "; "),
                 memo,
-                details(&["RmtInf.Strd.CdtrRefInf.Ref"], "; "),
+                details("RmtInf", &["Strd.CdtrRefInf.Ref"], "; "),
                 first(tree, &["BkTxCd.Domn.Fmly.SubFmlyCd", "BkTxCd.Prtry.Cd"]).to_owned(),
             ],
             dates: [[booked, valued], [valued, booked]]
@@ -249,14 +249,24 @@ impl Statement {
 fn first<'t>(tree: &'t Tree, paths: &[&str]) -> &'t str {
     let found = paths
         .iter()
-        .find_map(|path| tree.texts(path).first().copied());
+        .map(|path| first_of(tree, path).0)
+        .find(|text| !text.is_empty());
     found.unwrap_or_default()
 }
 
+/// The first text at a path, and the number of all.
+fn first_of<'t>(tree: &'t Tree, path: &str) -> (&'t str, usize) {
+    let (mut first, mut count) = (None, 0);
+    tree.each_text(&[path], &mut |text| {
+        (first, count) = (first.or(Some(text)), count + 1)
+    });
+    (first.unwrap_or_default(), count)
+}
+
 fn only<'t>(tree: &'t Tree, name: &str) -> Result<&'t str, Phrase> {
-    match tree.texts(name)[..] {
-        [text] => Ok(text),
-        [] => Err(format!("the entry has no `{name}`").into()),
+    match first_of(tree, name) {
+        (text, 1) => Ok(text),
+        (_, 0) => Err(format!("the entry has no `{name}`").into()),
         _ => Err(format!("the entry has several `{name}`").into()),
     }
 }

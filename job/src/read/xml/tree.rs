@@ -95,22 +95,41 @@ impl Tree {
         })
     }
 
-    /// The texts at a path such as `Amt.Ccy`, except empty ones.
-    pub(super) fn texts(&self, path: &str) -> Vec<&str> {
-        let mut found = Vec::new();
-        self.collect(0, path, &mut found);
-        found
+    /// Passes on the texts at a path such as `Amt.Ccy`, except empty ones.
+    pub(super) fn each_text<'t>(&'t self, path: &[&str], take: &mut dyn FnMut(&'t str)) {
+        self.each_text_below(0, "", path, take);
     }
 
-    fn collect<'t>(&'t self, node: usize, path: &str, found: &mut Vec<&'t str>) {
-        let (name, rest) = path.split_once('.').unwrap_or((path, ""));
-        for part in self
-            .parts(node)
-            .filter(|part| self.name(*part).eq_ignore_ascii_case(name))
-        {
-            match rest {
-                "" => found.extend(Some(self.text(part).trim_ascii()).filter(|it| !it.is_empty())),
-                _ => self.collect(part, rest, found),
+    /// The path comes in pieces, of which `piece` is the first.
+    fn each_text_below<'t>(
+        &'t self,
+        node: usize,
+        piece: &str,
+        further: &[&str],
+        take: &mut dyn FnMut(&'t str),
+    ) {
+        match (piece, further) {
+            ("", []) => Some(self.text(node).trim_ascii())
+                .into_iter()
+                .filter(|it| !it.is_empty())
+                .for_each(take),
+            ("", [next, further @ ..]) => self.each_text_below(node, next, further, take),
+            _ => {
+                let length = piece
+                    .bytes()
+                    .position(|byte| byte == b'.')
+                    .unwrap_or(piece.len());
+                let (name, rest) = (
+                    &piece[..length],
+                    piece.get(length + 1..).unwrap_or_default(),
+                );
+                let is_named = |it: &usize| {
+                    self.nodes[*it].name.len() == length
+                        && self.name(*it).eq_ignore_ascii_case(name)
+                };
+                for part in self.parts(node).filter(is_named) {
+                    self.each_text_below(part, rest, further, take);
+                }
             }
         }
     }

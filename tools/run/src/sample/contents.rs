@@ -2,7 +2,7 @@
 
 use super::footer::{self, Rows};
 use super::repeats::Repeats;
-use super::shape::{Object, Survey};
+use super::shape::{Object, Survey, is_unclear};
 use super::{declare, names, open};
 use indexmap::IndexMap;
 use pasc_console::exit::Failed;
@@ -58,6 +58,7 @@ impl Contents {
         let mut records = open(path, options)?;
         let mut survey = Survey::new(options);
         survey.has_only_strings = records.is_xml();
+        survey.is_sheet = records.is_sheet();
         let is_statement = records.is_xml() && options.records.is_none();
         let mut contents = Contents {
             is_sheet: records.is_sheet(),
@@ -168,15 +169,23 @@ fn entry_members<'t>(found: &Found<'_, 't>) -> Vec<Member<'t>> {
     typical.collect()
 }
 
-/// A row of a sheet as JSON, where its numbers stay numbers.
+/// A row of a sheet as JSON, where its numbers stay numbers. A column that the job names by its position gets that as its key.
 fn object_of(found: &Found) -> String {
-    let members = found.members.iter().map(|Member { name, value }| {
-        let value = match *value {
-            Raw::Json(json) => json.to_owned(),
-            Raw::Cell { text, .. } => serde_json::Value::from(text).to_string(),
-        };
-        format!("{}: {value}", serde_json::Value::from(&**name))
-    });
+    let members = found
+        .members
+        .iter()
+        .zip(1_usize..)
+        .map(|(Member { name, value }, position)| {
+            let key = match is_unclear(name, found.members) {
+                true => position.to_string(),
+                false => name.to_string(),
+            };
+            let value = match *value {
+                Raw::Json(json) => json.to_owned(),
+                Raw::Cell { text, .. } => serde_json::Value::from(text).to_string(),
+            };
+            format!("{}: {value}", serde_json::Value::from(key))
+        });
     format!("{{{}}}", Vec::from_iter(members).join(", "))
 }
 

@@ -60,6 +60,14 @@ pub(super) struct Survey<'o> {
     pub(super) records: u64,
     /// Whether every value is a string, as in XML.
     pub(super) has_only_strings: bool,
+    pub(super) is_sheet: bool,
+}
+
+/// Whether the name of a column is repeated, or could be taken for a position.
+pub(super) fn is_unclear(name: &str, members: &[Member]) -> bool {
+    name.parse()
+        .is_ok_and(|number: usize| number <= members.len())
+        || members.iter().filter(|other| other.name == name).count() > 1
 }
 
 impl<'o> Survey<'o> {
@@ -70,6 +78,7 @@ impl<'o> Survey<'o> {
             line: 0,
             records: 0,
             has_only_strings: false,
+            is_sheet: false,
         }
     }
 
@@ -108,12 +117,8 @@ impl<'o> Survey<'o> {
     ) -> Option<usize> {
         let Member { name, value } = &members[position];
         let has_room = object.fields.len() < pasc_lang::MAX_FIELDS && self.shapes < MAX_SHAPES;
-        let is_unclear = || {
-            name.parse()
-                .is_ok_and(|number: usize| number <= members.len())
-                || members.iter().filter(|other| other.name == *name).count() > 1
-        };
-        let needs_position = has_room && matches!(value, Raw::Cell { .. }) && is_unclear();
+        let is_cell = self.is_sheet || matches!(value, Raw::Cell { .. });
+        let needs_position = has_room && is_cell && is_unclear(name, members);
         let key = (
             name.to_string(),
             if needs_position { position + 1 } else { 0 },

@@ -12,8 +12,9 @@ use pasc_console::output::Standard;
 use pasc_console::report::record;
 use pasc_host::config::ModeName;
 use pasc_job::file::{Changes, patterns};
-use pasc_job::job::{Input, Job};
+use pasc_job::job::{Input, Job, Output};
 use pasc_job::options::files::Overlap;
+use pasc_job::options::printing::Format;
 use pasc_job::plan::Plan;
 use pasc_job::state::history::sha256_of;
 use serde_json::json;
@@ -33,7 +34,7 @@ struct Whole {
 type Read = (String, String, String);
 
 impl Whole {
-    fn of(total: &Job, path: &Path) -> Result<Whole, Failed> {
+    fn of(total: &Job, input: &Input, path: &Path) -> Result<Whole, Failed> {
         let advice = "`parts-of` must name a job file";
         let file = job_file_at(path, advice)?.with_data(total.data.as_deref())?;
         let processes = file.job(&file.without_files())?.processes()?;
@@ -79,6 +80,15 @@ impl Whole {
         };
         if job.inputs.last().is_some_and(skips) {
             let problem = "a part sees only its own file, so it cannot leave out the records of others, as `key` and `overlap = \"skip\"` ask; remove that setting, or run the job as a whole";
+            return Err(Failed::in_file(path, problem));
+        }
+        let message = input.args.message.as_deref().unwrap_or_default();
+        let is_exact =
+            |it: &Output| it.message == message && it.format == Format::Bodies && !it.is_workbook;
+        if !job.outputs.iter().any(is_exact) {
+            let problem = format!(
+                "the parts need an `[output.{message}]` whose file ends in `.jsonl`, because a table would not keep each value as it is"
+            );
             return Err(Failed::in_file(path, problem));
         }
         let mut whole = Whole {
@@ -233,7 +243,7 @@ pub(super) fn verified(total: &Job) -> Result<Job, Failed> {
     let mut job = total.clone();
     for input in &mut job.inputs {
         if let Some(path) = input.parts_of.take() {
-            Whole::of(total, &path)?.take_parts(input)?;
+            Whole::of(total, input, &path)?.take_parts(input)?;
         }
     }
     Ok(job)
@@ -246,7 +256,7 @@ pub(super) fn list(total: &Job) -> Result<Code, Failed> {
         let Some(path) = &input.parts_of else {
             continue;
         };
-        let whole = Whole::of(total, path)?;
+        let whole = Whole::of(total, input, path)?;
         let is_source = |it: &PathBuf| it.extension().is_some_and(|it| it == "pasc");
         let mut sources = pasc_traces::inputs::all();
         sources.retain(is_source);
