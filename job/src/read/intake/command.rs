@@ -80,11 +80,12 @@ impl Running {
         {
             pasc_console::exit::trap("corruption detected in a command; run the job again");
         }
-        #[cfg(unix)]
-        let stdout = std::os::fd::OwnedFd::from(stdout);
-        #[cfg(windows)]
-        let stdout = std::os::windows::io::OwnedHandle::from(stdout);
-        Ok((running, stdout.into()))
+        let stdout = cfg_select! {
+            unix => Ok(std::os::fd::OwnedFd::from(stdout).into()),
+            windows => Ok(std::os::windows::io::OwnedHandle::from(stdout).into()),
+            _ => Err(io::Error::other(format!("{stdout:?} cannot be read on this platform"))),
+        };
+        stdout.map(|stdout| (running, stdout))
     }
 
     pub(super) fn check_time(&self) -> io::Result<()> {
