@@ -9,7 +9,7 @@ exports.newPage = async (test, viewport) => {
   const executablePath = process.env.CHROMIUM ?? execFileSync("which", ["chromium"], { encoding: "utf8" }).trim();
   const browser = await chromium.launch({ executablePath, timeout: 0 });
   test.after(() => browser.close());
-  const page = await browser.newPage({ viewport });
+  const page = await (await browser.newContext({ viewport })).newPage();
   page.setDefaultTimeout(0);
   return page;
 };

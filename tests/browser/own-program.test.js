@@ -27,11 +27,7 @@ const LINK = { main: "a.pasc", files: { "a.pasc": PROGRAM }, trace: "", message:
 for (const screen of SCREENS) test(`a visitor's program on a ${screen} screen`, (t) => testOwnProgram(t, screen));
 
 async function testOwnProgram(t, screen) {
-  const { page, base, complaints, texts, text, click, flip, read, write, change, navigate, openExample, assertFits } = await openPlayground(t, screen);
-  page.on("dialog", (dialog) => {
-    if (dialog.type() !== "beforeunload") complaints.push(dialog.message());
-    return dialog.accept();
-  });
+  const { page, base, complaints, questions, texts, text, click, flip, read, write, change, navigate, openExample, assertFits } = await openPlayground(t, screen);
   const share = () => click("#share").then(() => page.inputValue("#link"));
   const follow = (link) => navigate(() => page.goto(link));
   const load = (link) => page.goto("about:blank").then(() => page.goto(link));
@@ -55,7 +51,7 @@ async function testOwnProgram(t, screen) {
 
   await t.test("CSV is read as the chosen message, and a bad row is marked", async () => {
     await write("inputs", `${CSV}\nThu;many;tea`);
-    assert.match(await text("#input-problem"), /`reason`.*Read rows as/s);
+    assert.match(await text("#input-problem"), /`reason`/);
     await page.selectOption("#message", "Pay");
     assert.match(await text("#input-problem"), /^Line 6: .*many/);
     await assertFits("bad-csv");
@@ -114,7 +110,8 @@ async function testOwnProgram(t, screen) {
       }
     }
     await load(changed);
-    assert.match(await text("#notice, #hardened-verdict"), /damaged.*\nSent 2 /);
+    assert.match(await text("#notice, #hardened-verdict"), /damaged.*\nAn invariant fails after input 2/);
+    assert.match(await read("program"), /edited lesson/);
     await assertFits("damaged-link");
   });
 
@@ -132,5 +129,5 @@ async function testOwnProgram(t, screen) {
     assert.equal(await text("#rows"), results);
   });
 
-  assert.deepEqual(complaints, []);
+  assert.deepEqual([complaints, questions.asked], [[], []]);
 }

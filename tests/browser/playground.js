@@ -19,6 +19,13 @@ exports.openPlayground = async (t, screen) => {
   page.on("console", (message) => message.type() === "error" && complaints.push(message.text()));
   page.on("request", (request) => request.url().startsWith(base) || complaints.push(request.url()));
 
+  // A test can set `answer` to refuse the page's questions.
+  const questions = { asked: [], answer: "accept" };
+  page.on("dialog", (dialog) => {
+    questions.asked.push(dialog.message() || dialog.type());
+    return dialog[questions.answer]();
+  });
+
   const idle = () => page.waitForSelector("body[aria-busy=false]");
   const texts = (selector) => idle().then(() => page.locator(selector).allTextContents());
   const text = async (selector) => (await texts(selector)).join("\n");
@@ -47,5 +54,5 @@ exports.openPlayground = async (t, screen) => {
     assert.equal(await page.evaluate(() => document.documentElement.scrollWidth), SCREENS[screen].width);
   };
   await page.goto(base);
-  return { page, base, complaints, texts, text, json, click, flip, read, write, change, navigate, openExample, assertFits };
+  return { page, base, complaints, questions, texts, text, json, click, flip, read, write, change, navigate, openExample, assertFits };
 };

@@ -41,15 +41,15 @@ async function testPlayground(t, screen) {
     },
     conditions: {
       act: () => change("program", "on Withdraw(m) {", 'on Withdraw(m) when m.amount > balance { reply Refused { reason: "no" } }\n$&'),
-      results: [/left: 70 /, /^Refused/, /^Refused/, /left: 50 /],
+      results: [/left: 40 /, /^Refused/, /^Refused/, /left: 0 /],
     },
     errors: {
       act: () => change("program", "-= m.amount", "$&\nassert balance >= 0"),
-      results: [/left: 70 /, /^Refused/, /^runtime error/, /left: 50 /],
+      results: [/left: 40 /, /^Refused/, /^runtime error/, /^stopped$/],
     },
     report: {
       act: () => change("program", /$/, '\non end { for item, cents in totals { send "report", Total { item, cents } } }'),
-      results: [/^–$/, /^–$/, /"tea", cents: 550 .*"cake", cents: 400 /],
+      results: [/"tea", cents: 550 .*"cake", cents: 400 /, /^–$/, /^–$/, /^–$/],
     },
     flip: {
       act: () => click(".suggested"),
@@ -167,13 +167,16 @@ test("the playground's examples", async (t) => {
   for (const name of names) {
     await t.test(`${name} sends what \`pasc run\` sends, and accepts generated inputs`, async () => {
       await openExample(name);
-      const args = ["run", `examples/${name}/${name}.pasc`, "--trace", `examples/${name}/trace.jsonl`];
+      const folder = [`examples/${name}`, `servers/${name}`].find((folder) => fs.existsSync(folder));
+      const args = ["run", `${folder}/${name}.pasc`, "--trace", `${folder}/trace.jsonl`];
       const expected = execFileSync(PASC, args, { encoding: "utf8", stdio: "pipe" }).trimEnd();
       assert.equal(await text("#problems, #test-list .failed"), "");
-      assert.equal(await json(".plain p:not(.unhandled)"), expected);
-      assert.equal(await json(".hardened p:not(.unhandled)"), expected);
+      for (const mode of ["plain", "hardened"]) {
+        const [others, report] = await Promise.all([":not(.report)", ".report"].map((row) => json(`tr${row} .${mode} p:not(.unhandled)`)));
+        assert.equal(`${others}\n${report}`.trim(), expected);
+      }
       await click("#generate");
-      assert.match(await text("#hardened-verdict"), /^(Sent|An invariant)/);
+      assert.match(await text("#hardened-verdict"), /^(Sent|An invariant|Failed)/);
       assert.doesNotMatch(await text("td .error"), /^refused/m);
     });
   }

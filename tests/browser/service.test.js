@@ -26,7 +26,7 @@ test("a page of an allowed origin gets a 19-digit id back, and other pages chang
   fs.writeFileSync(`${folder}/echo.pasc`, program);
   fs.writeFileSync(`${folder}/tokens`, `ann ${TOKEN}\n`);
   const places = [`--data=${folder}/data`, `--port=${service.port}`, "--id=1", `--members=127.0.0.1:${node.port}`];
-  const pasc = spawn(PASC, ["serve", `${folder}/echo.pasc`, ...places, `--token-file=${folder}/tokens`, `--allow-origin=${allowed.origin}`]);
+  const pasc = spawn(PASC, ["serve", `${folder}/echo.pasc`, ...places, "--new-state", `--token-file=${folder}/tokens`, `--allow-origin=${allowed.origin}`]);
   t.after(async () => {
     if (pasc.kill()) await once(pasc, "exit");
     fs.rmSync(folder, { recursive: true });

@@ -5,9 +5,8 @@ const path = require("node:path");
 
 process.chdir(path.join(__dirname, "../.."));
 // SimpleKV needs the Lua extension, which is written in C. The page reads no job files, so an example needs a trace.
-const examples = fs
-  .readdirSync("examples")
-  .map((name) => ({ name, folder: fs.existsSync(`servers/${name}`) ? `servers/${name}` : `examples/${name}` }))
+const examples = ["examples", "servers"]
+  .flatMap((parent) => fs.readdirSync(parent).map((name) => ({ name, folder: `${parent}/${name}` })))
   .filter(({ name, folder }) => name !== "simplekv" && fs.existsSync(`${folder}/trace.jsonl`));
 const files = {};
 for (const { folder } of examples) {

@@ -70,7 +70,7 @@ export const lessons = [
     introduction: "A message runs the first handler whose `when` condition is true. Here, input 3 overdraws the account.",
     task: "Add a handler above the last one that replies `Refused` when `m.amount > balance`.",
     solution: { program: account.replace("on Withdraw(m) {", `${REFUSAL}\n\n$&`) },
-    isDone: ({ hardened }) => has(at(hardened, 3), "output", /Refused/) && has(hardened, "output", /"left": 50\b/),
+    isDone: ({ hardened }) => [/"left": 40\b/, /Refused/, /Refused/, /"left": 0\b/].every((reply, index) => has(at(hardened, index + 1), "output", reply)),
     conclusion: "Input 3 is refused, and the last handler sees only withdrawals that it can pay.",
   },
   {
@@ -80,8 +80,8 @@ export const lessons = [
     introduction: "A handler that fails changes nothing and sends nothing. That gives you another way to stop the overdraft.",
     task: "Add the line `assert balance >= 0` after the subtraction.",
     solution: { program: account.replace("    reply Paid", "    assert balance >= 0\n$&") },
-    isDone: ({ hardened }) => has(at(hardened, 3), "error") && has(hardened, "output", /"left": 50\b/),
-    conclusion: "Input 3 failed, and pasc undid its subtraction: input 4 still found 70 in the account.",
+    isDone: ({ hardened }) => has(at(hardened, 1), "output", /"left": 40\b/) && has(at(hardened, 3), "error"),
+    conclusion: "Input 3 failed, so its subtraction never reached the state. A run ends at such a failure, but a service goes on with the next call.",
   },
   {
     ...SALES,
@@ -91,7 +91,7 @@ export const lessons = [
     task: 'Add `on end { … }`, and in it `for item, cents in totals { send "report", Total { item, cents } }`.',
     solution: { program: `${sales}\n${REPORT}\n` },
     isDone: ({ hardened }) => [/"tea", "cents": 550\b/, /"cake", "cents": 400\b/].every((total) => has(at(hardened, 3), "output", total)),
-    conclusion: "The report followed the last input. A job does the same with the rows of a CSV file, and writes the report to a file.",
+    conclusion: "The report ran after the last input, and the page shows it first. A job does the same with the rows of a CSV file, and writes the report to a file.",
   },
   {
     ...SHOP,

@@ -19,8 +19,8 @@ const MAX_BYTES: usize = 1 << 20;
 #[derive(Deserialize)]
 pub(crate) struct Settings {
     trace: String,
-    /// If this is set, `trace` is CSV, and each row is this message.
-    message: Option<String>,
+    /// If this is set, `trace` is CSV.
+    csv: Option<inputs::Csv>,
     mode: Protection,
     /// After how many inputs the bit flips. A run without a flip reports its state there.
     after: usize,
@@ -57,12 +57,17 @@ pub(crate) struct Report {
     /// As in `pasc run`, the first error ends the run.
     #[serde(skip)]
     has_failed: bool,
+    #[serde(skip)]
+    is_ending: bool,
 }
 
 #[derive(Serialize)]
+#[serde(rename_all = "camelCase")]
 struct Line {
     /// The input that caused it. The start is 0, and the final scrub follows the last input.
     input: usize,
+    /// Whether it follows from `on end`.
+    is_report: bool,
     kind: Kind,
     text: String,
 }
@@ -87,7 +92,7 @@ impl Settings {
             Protection::Plain => ModeName::Plain,
             Protection::Trap | Protection::Repair => ModeName::Hardened,
         };
-        let plan = inputs::plan(whose, self.message.as_deref(), &self.trace);
+        let plan = inputs::plan(whose, self.csv.as_ref(), &self.trace)?;
         let lines = inputs::lines(&plan, &self.trace).map_err(|problem| problem.to_string())?;
         let feed = inputs::feed(&plan).map_err(|problem| problem.to_string())?;
         let options = &plan.subjects[0].options;
@@ -153,7 +158,9 @@ impl Settings {
                 break;
             }
             *input = schedule.counts.records as usize;
+            report.is_ending = schedule.is_ending();
             report.handle(*input, host, replay)?;
+            report.is_ending = false;
         }
         Ok(())
     }
@@ -179,7 +186,12 @@ impl Report {
     fn add(&mut self, input: usize, kind: Kind, text: String) {
         self.bytes += text.len();
         self.has_failed |= matches!(kind, Kind::Error);
-        self.lines.push(Line { input, kind, text });
+        self.lines.push(Line {
+            input,
+            is_report: self.is_ending,
+            kind,
+            text,
+        });
     }
 
     fn handle(

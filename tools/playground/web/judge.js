@@ -41,6 +41,8 @@ function verdict(lines, inputs, isInOrder, isFlipped) {
   if (!isInOrder) return ["wrong", "Sent messages in the wrong order."];
   if (trap) return ["trap", `Trapped ${when(trap)}. Nothing wrong was sent.`];
   if (repair) return ["repair", `Repaired ${when(repair)}. Every message is correct.`];
+  const [failure] = ofKind(lines, "error");
+  if (failure) return ["wrong", `Failed ${failure.isReport ? "in “on end”" : when(failure)}, which ends the run.`];
   if (isFlipped) return ["", "This flip changed no message. Try another bit, or an earlier input."];
   const [violation] = ofKind(lines, "invariant");
   if (violation) return ["wrong", `An invariant fails ${violation.input ? `after input ${violation.input}` : "at the start"}.`];

@@ -23,7 +23,7 @@ export async function encode(project) {
   return fragment.length > MAX_CHARACTERS ? tooLarge : { fragment };
 }
 
-/** Resolves to `{ main, files, trace, message, after, repairs }` or `{ error }`. */
+/** Resolves to `{ main, files, trace, message, options, after, repairs, flip }` or `{ error }`. */
 export async function decode(fragment) {
   try {
     return checked(await unpack(fragment));
@@ -48,13 +48,15 @@ async function unpack(fragment) {
   return JSON.parse(await new Blob(chunks).text());
 }
 
-function checked({ main, files, trace, message, after, repairs }) {
+function checked({ main, files, trace, message, options = "", after, repairs, flip = null }) {
   const isText = (value) => typeof value === "string" && value.isWellFormed();
   const isFile = ([path, text]) => /^[\w./-]{1,200}\.pasc$/.test(path) && isText(text);
   const entries = Object.entries(files);
-  const hasTexts = [main, trace, message].every(isText) && entries.every(isFile) && Object.hasOwn(files, main);
-  if (!hasTexts || !Number.isSafeInteger(after) || typeof repairs !== "boolean") throw new TypeError("not a project");
+  const hasTexts = [main, trace, message, options].every(isText) && entries.every(isFile) && Object.hasOwn(files, main);
+  const bit = flip && { copy: flip.copy, word: flip.word, bit: flip.bit };
+  if (!hasTexts || ![after, ...Object.values(bit ?? {})].every(Number.isSafeInteger) || typeof repairs !== "boolean") throw new TypeError("not a project");
   // The editor converts line endings, and the compiler's positions must match the editor's text.
   const normalise = (text) => text.replace(/\r\n?/g, "\n");
-  return { main, files: Object.fromEntries(entries.map(([path, text]) => [path, normalise(text)])), trace: normalise(trace), message, after, repairs };
+  const texts = Object.fromEntries(entries.map(([path, text]) => [path, normalise(text)]));
+  return { main, files: texts, trace: normalise(trace), message, options, after, repairs, flip: bit || null };
 }

@@ -5,9 +5,10 @@ import { Editor } from "./editor.js";
 import { showConclusion, showMenu, showTask } from "./guide.js";
 import { judge } from "./judge.js";
 import { ask, cancel } from "./machine.js";
-import { course, files, findProject, originals, shareProject } from "./projects.js";
+import { course, files, findProject, loadError, originals, saveControls, savedControls, saveFile, shareProject } from "./projects.js";
 import { clearResults, showResults } from "./results.js";
-import { showState } from "./state.js";
+import { clickBit, showState } from "./state.js";
+import { unsaved } from "./storage.js";
 import { showTests } from "./tests.js";
 
 const TYPING_PAUSE_MS = 400;
@@ -20,6 +21,10 @@ let build = {};
 let reference = null;
 let flip = null;
 let typing = null;
+/** The message that rows of CSV become. */
+let message = "";
+/** The texts that buttons have put into an editor, which are not the visitor's own work. */
+const offered = new Set();
 
 const sources = () => ({ main: project.mainPath, files });
 const after = () => Math.min(Math.max(Math.trunc(byId("after").value), 0), 2 ** 31);
@@ -28,9 +33,12 @@ const isCsv = () => /^\s*[^\s{]/.test(files[project.tracePath]);
 const showNotice = (...parts) => byId("notice").replaceChildren(...parts);
 const showError = (text) => showNotice(element("p", { class: "wrong" }, text));
 
+const controls = () => ({ message, options: byId("options").value, after: after(), repairs: byId("repairs").checked });
+const isOwnWork = (path) => files[path] !== originals[path] && files[path].trim() !== "" && !offered.has(files[path]);
+
 function run(mode) {
-  const message = (isCsv() && byId("message").value) || null;
-  return ask({ sources: sources(), run: { trace: files[project.tracePath], message, mode, after: after(), flip } });
+  const csv = isCsv() && byId("message").value ? { message: byId("message").value, options: byId("options").value } : null;
+  return ask({ sources: sources(), run: { trace: files[project.tracePath], csv, mode, after: after(), flip } });
 }
 
 function setStatus(text, isBusy = false) {
@@ -58,12 +66,13 @@ function stop(reason) {
 }
 
 function edit(path, text) {
-  files[path] = text;
-  showNotice();
+  saveFile(path, text);
+  if (unsaved.size) showError("This browser cannot keep your changes, so they last only until you leave the page.");
+  else showNotice();
   build = {};
   invalidate();
   setStatus("Compiling…", true);
-  typing = setTimeout(compileAndRun, TYPING_PAUSE_MS);
+  typing = setTimeout(() => compileAndRun(), TYPING_PAUSE_MS);
 }
 
 function openFile(path) {
@@ -76,27 +85,31 @@ async function openProject() {
   document.body.ariaBusy = true;
   const found = await findProject(hash.slice(1));
   if (hash !== location.hash) return;
-  if (found.error) {
-    showError(found.error);
-    project ??= course[0];
-  } else {
-    showNotice();
-    project = found;
-  }
+  project = found.error ? (project ?? course[0]) : found;
+  const error = found.error ?? loadError;
+  if (error) showError(error);
+  else showNotice();
   build = {};
   stop("Running…");
   showTask(project);
   openFile(project.mainPath);
   inputEditor.open(project.tracePath, files[project.tracePath]);
+  setControls(savedControls(project));
   showBuild();
-  setControls(project);
   scrollTo(0, 0);
-  compileAndRun();
+  compileAndRun(project.flip);
 }
 
-function setControls({ after, repairs }) {
-  byId("after").value = after;
-  byId("repairs").checked = repairs;
+function setControls(wanted) {
+  message = wanted.message;
+  byId("options").value = wanted.options;
+  byId("after").value = wanted.after;
+  byId("repairs").checked = wanted.repairs;
+}
+
+function changeControls() {
+  saveControls(project, controls());
+  return compileAndRun();
 }
 
 function showBuild() {
@@ -108,29 +121,33 @@ function showBuild() {
   byId("problems").textContent = error ?? diagnostics.map(({ rendered }) => rendered).join("\n");
   byId("bytecode").textContent = bytecode;
   showTests(tests);
-  byId("message").replaceChildren(...messages.map((name) => new Option(name, name, false, name === project.message)));
+  byId("message").replaceChildren(...messages.map((name) => new Option(name, name, false, name === message)));
   byId("csv").hidden = !isCsv() || !messages.length;
   inputEditor.mark([]);
   byId("input-notes").replaceChildren();
   byId("input-problem").replaceChildren();
+  byId("generate").className = "";
 }
 
+/** An error in CSV names its own remedy. */
 function inputAdvice() {
-  if (!build.sample) return "This program handles no messages. Add a handler, or delete that line.";
-  if (isCsv()) return "CSV needs a header that names the fields of the message under “Read rows as”. Options that start with -- need “pasc run”.";
-  return "Edit that line, or click “Generate inputs” to replace all lines with messages that this program handles.";
+  if (!build.sample) return ["This program handles no messages. Add a handler, or delete that line."];
+  return isCsv() ? [] : ["Edit that line, or click “Generate inputs” to replace all lines with messages that this program handles."];
 }
 
 function showFailure(error) {
-  const [, line, reason] = error.match(/^inputs(?::(\d+))?: (.*)/s) ?? [];
+  const [, source, line, reason] = error.match(/^(inputs|options)(?::(\d+))?: (.*)/s) ?? [];
   if (!reason) return stop(error);
   if (line) inputEditor.markLine(Number(line), reason);
-  const problem = line ? `Line ${line}: ${reason}` : reason;
-  byId("input-problem").replaceChildren(element("p", { class: "wrong" }, problem), element("p", {}, inputAdvice()));
+  const place = source === "options" ? "Options: " : line ? `Line ${line}: ` : "";
+  const advice = inputAdvice().map((text) => element("p", {}, text));
+  byId("input-problem").replaceChildren(element("p", { class: "wrong" }, place + reason), ...advice);
+  byId("generate").className = isOwnWork(project.tracePath) ? "" : "primary";
   stop("Nothing ran, because the inputs do not fit the program.");
 }
 
-async function compileAndRun() {
+/** `firstFlip` is the bit of a shared link. */
+async function compileAndRun(firstFlip = null) {
   invalidate();
   setStatus("Compiling…", true);
   build = await ask({ sources: sources() });
@@ -144,7 +161,7 @@ async function compileAndRun() {
   byId("input-notes").textContent = reference.notes.join("\n");
   byId("after").max = reference.inputs;
   showState(byId("state"), reference.state, project.solution?.flip, compare);
-  await compare(null);
+  if (!firstFlip || !clickBit(byId("state"), reference.state, firstFlip)) await compare(null);
 }
 
 async function compare(newFlip) {
@@ -159,30 +176,45 @@ async function compare(newFlip) {
   setStatus("");
 }
 
-/** Restores the open file, the inputs and the controls, except for `changes`. The editors can undo this. */
-function reset(changes = {}) {
-  programEditor.replace(changes.program ?? originals[programEditor.path]);
-  inputEditor.replace(changes.trace ?? originals[project.tracePath]);
+/** Gives each editor a text, but asks before that replaces the visitor's own work. Returns whether it did. */
+function replaceTexts(...texts) {
+  const lost = texts.filter(([editor, text]) => isOwnWork(editor.path) && files[editor.path] !== text);
+  const names = lost.map(([editor]) => (editor === inputEditor ? "inputs" : "program")).join(" and your ");
+  if (lost.length && !confirm(`Replace your ${names}? Until you leave the page, Ctrl-Z in the editor takes that back.`)) return false;
+  for (const [editor, text] of texts) {
+    offered.add(text);
+    editor.replace(text);
+  }
+  return true;
+}
+
+/** Restores the open file, the inputs and the controls, except for `changes`. Resolves to whether it did. */
+async function reset(changes = {}) {
+  const [program, trace] = [changes.program ?? originals[programEditor.path], changes.trace ?? originals[project.tracePath]];
+  if (!replaceTexts([programEditor, program], [inputEditor, trace])) return false;
   setControls({ ...project, ...changes });
-  return compileAndRun();
+  await changeControls();
+  return true;
 }
 
 async function solve() {
   openFile(project.mainPath);
-  await reset(project.solution);
+  if (!(await reset(project.solution))) return;
   const bit = byId("state").querySelector(".suggested");
   bit?.click();
   if (bit) byId("results").scrollIntoView({ block: "nearest" });
 }
 
 function generateInputs() {
+  const { sample } = build;
+  if (!replaceTexts([inputEditor, sample])) return;
   // The sample has each message twice, and the bit should flip in between.
-  byId("after").value = build.sample.trimEnd().split("\n").length / 2;
-  inputEditor.replace(build.sample);
+  byId("after").value = sample.trimEnd().split("\n").length / 2;
+  changeControls();
 }
 
 async function share() {
-  const { fragment, error } = await shareProject(project, build.modules, { after: after(), repairs: byId("repairs").checked });
+  const { fragment, error } = await shareProject(project, build.modules, { ...controls(), flip: flip && { copy: flip.copy, word: flip.word, bit: flip.bit } });
   if (error) return showError(error);
   const link = element("input", { id: "link", readonly: "", value: new URL(`#${fragment}`, location) });
   const label = element("label", { for: "link" }, "This link contains the program and its inputs.");
@@ -196,21 +228,24 @@ async function share() {
 
 byId("share").onclick = share;
 byId("message").onchange = ({ target }) => {
-  project.message = target.value;
-  compileAndRun();
+  message = target.value;
+  changeControls();
 };
+byId("options").oninput = changeControls;
 byId("file").onchange = ({ target }) => openFile(target.value);
 byId("reset").onclick = () => reset();
 byId("solve").onclick = solve;
 byId("generate").onclick = generateInputs;
 byId("run").onclick = () => (reference ? compare(flip) : compileAndRun());
-byId("after").oninput = compileAndRun;
+byId("after").oninput = changeControls;
 byId("stop").onclick = () => stop("Stopped.");
-byId("repairs").onchange = () => compare(flip);
+byId("repairs").onchange = () => {
+  saveControls(project, controls());
+  compare(flip);
+};
 onhashchange = openProject;
-// Edits exist only in this page, so the browser should ask before it discards them.
 onbeforeunload = (event) => {
-  if (Object.keys(files).some((path) => files[path] !== originals[path])) event.preventDefault();
+  if (unsaved.size) event.preventDefault();
 };
 showMenu();
 openProject();

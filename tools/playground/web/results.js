@@ -6,6 +6,8 @@ import { showMessage } from "./message.js";
 const MODES = ["plain", "hardened"];
 /** More rows than this would make the page slow. */
 const MOST_INPUTS = 5000;
+/** The place of what `on end` sends. Every other place is the number of an input. */
+const REPORT = Infinity;
 
 const banner = (kind, text) => element("tr", { class: kind }, element("td", { colspan: 3 }, text));
 
@@ -16,20 +18,28 @@ export function clearResults(reason) {
 
 /** `runs` holds a judged run for each mode, and `inputs` are lines of JSON. `flip` is null, or happened after the input `after`. */
 export function showResults(runs, inputs, flip, after) {
-  const headings = inputs.slice(0, MOST_INPUTS).map((text, index) => [element("b", {}, index + 1), ...showMessage(text, "from")]);
-  const isComplete = headings.length === inputs.length;
   const columns = MODES.map((mode) => column(mode, runs[mode].lines));
-  const rows = [["Start"], ...headings, ...(isComplete ? [["Final check of memory"]] : [])].flatMap((heading, input) => {
-    const row = element("tr", {}, element("th", { scope: "row" }, ...heading), ...columns.map((cell) => cell(input)));
-    const shown = inputs[input - 1] || row.querySelector("p") ? [row] : [];
-    return flip && input === Math.min(after, inputs.length) ? [...shown, banner("flip", `A bit of “${flip.variable}” flips here`)] : shown;
+  const hasLines = (place) => columns.some(({ lines }) => lines.has(place));
+  const row = (place, ...heading) =>
+    element("tr", place === REPORT ? { class: "report" } : {}, element("th", { scope: "row" }, ...heading), ...columns.map(({ cell }) => cell(place)));
+  const rows = [];
+  const addIfUsed = (place, heading) => hasLines(place) && rows.push(row(place, heading));
+  const addFlip = (input) => flip && input === Math.min(after, inputs.length) && rows.push(banner("flip", `A bit of “${flip.variable}” flips here`));
+  addIfUsed(REPORT, "Report of “on end”");
+  addIfUsed(0, "Start");
+  addFlip(0);
+  inputs.forEach((text, index) => {
+    const input = index + 1;
+    if (input <= MOST_INPUTS || hasLines(input)) rows.push(row(input, element("b", {}, input), ...showMessage(text, "from")));
+    addFlip(input);
   });
+  addIfUsed(inputs.length + 1, "Final check of memory");
   if (!inputs.length) rows.push(banner("note", "There are no inputs. Write some, or click “Generate inputs”."));
-  if (!isComplete) rows.push(banner("note", `Only the first ${MOST_INPUTS} inputs are shown.`));
+  if (inputs.length > MOST_INPUTS) rows.push(banner("note", `After input ${MOST_INPUTS}, only the inputs with a result are shown.`));
   byId("rows").replaceChildren(...rows);
   for (const mode of MODES) showVerdict(mode, runs[mode].verdict);
 
-  const notable = byId("rows").querySelector(".wrong, .missing, .repair, .trap, .invariant")?.closest("tr");
+  const notable = byId("rows").querySelector(".wrong, .missing, .repair, .trap, .invariant, .error")?.closest("tr");
   byId("runs").scrollTop = notable ? notable.offsetTop - byId("runs").clientHeight / 2 : 0;
 }
 
@@ -37,13 +47,12 @@ function showVerdict(mode, [className, textContent]) {
   Object.assign(byId(`${mode}-verdict`), { className, textContent });
 }
 
-/** Returns a function that builds the cell of an input. */
-function column(mode, lines) {
-  const byInput = [];
-  for (const line of lines) (byInput[line.input] ??= []).push(showLine(line));
-  const trap = lines.find(({ kind }) => kind === "trap");
-  const nothing = (input) => element("small", {}, trap && input > trap.input ? "stopped" : "–");
-  return (input) => element("td", { class: mode }, ...(byInput[input] ?? [nothing(input)]));
+/** Returns the lines of a run by their place, and a function that builds the cell of a place. */
+function column(mode, all) {
+  const lines = Map.groupBy(all, ({ input, isReport }) => (isReport ? REPORT : input));
+  const last = all.find(({ kind }) => kind === "trap" || kind === "error");
+  const nothing = (place) => element("small", {}, last && place > last.input ? "stopped" : "–");
+  return { lines, cell: (place) => element("td", { class: mode }, ...(lines.get(place)?.map(showLine) ?? [nothing(place)])) };
 }
 
 function showLine({ kind, text, expected }) {

@@ -30,10 +30,23 @@ export function showState(parent, variables, suggestion, onFlip) {
   suggested?.setAttribute("tabindex", 0);
 }
 
+const titleOf = ({ copy, word, bit }) => `copy ${"AB"[copy]}, word ${word}, bit ${bit}`;
+
+/** Clicks a bit of the variables that `parent` shows. Returns whether it is there. */
+export function clickBit(parent, variables, flip) {
+  const details = parent.children[variables.findIndex(({ words }) => words.some(({ address }) => address === flip.word))];
+  if (!details) return false;
+  details.open = true;
+  details.ontoggle();
+  const button = details.querySelector(`[title="${titleOf(flip)}"]`);
+  button?.click();
+  return button !== null;
+}
+
 function row(variable, word, copy, digits, onClick) {
   const buttons = [...digits].map((digit, index) => {
     const bit = digits.length - 1 - index;
-    const title = `copy ${"AB"[copy]}, word ${word}, bit ${bit}`;
+    const title = titleOf({ copy, word, bit });
     const attributes = { title, "aria-label": title, "aria-pressed": false, tabindex: bit === 0 ? 0 : -1, class: digit === "1" ? "one" : "" };
     const button = element("button", attributes, digit);
     button.onclick = () => onClick(button, { variable, copy, word, bit });
