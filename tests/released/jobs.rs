@@ -79,6 +79,21 @@ fn the_previous_state_stands_in_for_a_lost_one() {
     assert_eq!(result(&job, "owed.csv"), owed);
 }
 
+/// As after going back to the release, and upgrading again.
+#[test]
+fn a_state_that_went_on_under_the_release_is_no_old_copy() {
+    let job = released_job("job_released_twice");
+    std::fs::rename(job.join("books.state"), job.join("later")).unwrap();
+    std::fs::rename(job.join("books.state.previous"), job.join("books.state")).unwrap();
+    assert_eq!(run(&job).code, 0);
+    std::fs::rename(job.join("later"), job.join("books.state")).unwrap();
+    file(&job, "day3.csv", DAY_3);
+    assert_has(&run(&job).err, "to go on from this state, move that folder");
+    std::fs::rename(job.join("books.history"), job.join("old.history")).unwrap();
+    assert_eq!(run(&job).code, 0);
+    assert_has(&result(&job, "owed.csv"), "ann,3.75\nbob,98.90\n");
+}
+
 #[test]
 fn a_state_is_the_start_of_its_history() {
     let job = released_job("job_released_history");

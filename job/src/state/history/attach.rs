@@ -141,7 +141,14 @@ impl History {
 
     fn adopt(&mut self, header: &Header, may_write: bool) -> Result<(), Failed> {
         if self.finished > 0 {
-            return self.old_copy(header);
+            let first = self.read(1)?.start.map_or(0, |start| start.runs);
+            if header.runs <= first {
+                return self.old_copy(header);
+            }
+            return self.refused(format!(
+                "an earlier version of pasc has counted runs in this state that {} lacks\n   = to go on from this state, move that folder away",
+                self.folder.display()
+            ));
         }
         let state = self.places.state.clone();
         let previous = previous(&state);
