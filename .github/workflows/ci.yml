@@ -7,6 +7,8 @@ on:
   schedule:
     - cron: "17 1 * * *"
   workflow_dispatch:
+  # A release waits for this workflow.
+  workflow_call:
 
 permissions:
   contents: read

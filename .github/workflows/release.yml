@@ -1,6 +1,6 @@
 name: Release
 
-# A tag such as v0.2.0 publishes the packages and the site. A run that is started by hand only builds them.
+# A tag such as v0.2.0 publishes the packages and the site, once CI has passed on it. A run that is started by hand only builds them.
 on:
   push:
     tags: ["v[0-9]*"]
@@ -10,6 +10,10 @@ permissions:
   contents: read
 
 jobs:
+  checks:
+    if: github.event_name == 'push'
+    uses: ./.github/workflows/ci.yml
+
   # CI compiles pasc for x86-64 Linux and, in .ci/platforms, for macOS on Arm. The other targets are optional: if one fails to build,
   # the release goes out without it.
   packages:
@@ -102,7 +106,7 @@ jobs:
 
   publish-packages:
     if: github.event_name == 'push'
-    needs: [packages, debian, site]
+    needs: [checks, packages, debian, site]
     runs-on: ubuntu-latest
     permissions:
       contents: write

@@ -78,7 +78,7 @@ def test_floats_arrive_as_they_are_shown(job):
 
 
 def test_a_state_leaves_out_what_an_earlier_frame_had(job):
-    (job / "pasc.toml").write_text('state = "a.state"\n' + JOB.format("csv").replace("as =", 'key = "who"\nas ='))
+    (job / "pasc.toml").write_text('state = "a.state"\n' + JOB.format("csv").replace("as =", 'key = "who"\nas =') + "replaceable = true\n")
     frame = pandas.DataFrame({"who": ["a", "b"], "amount": [1, 2], "day": ["2030-01-01"] * 2, "count": [1, 2]})
     pasc.run(job, inputs={"pay": frame[:1]}, options=["--new-state"])
     assert pasc.run(job, inputs={"pay": frame}).result("Pay").read_text() == HEADER + "b,2,2030-01-01,2\n"
