@@ -12,6 +12,7 @@ from pathlib import Path
 from xml.etree import ElementTree
 
 import openpyxl  # type: ignore[import-untyped]
+
 from harness import PASC, argument_parser, heading, isolate, new_directory, row, verdict
 
 PROGRAM = """use std.date
