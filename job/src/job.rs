@@ -111,18 +111,18 @@ impl Job {
         self.inputs.iter().flat_map(|input| &input.files)
     }
 
-    /// That of its inputs, state and results.
+    /// The folder of its inputs, state and results.
     pub(crate) fn folder(&self) -> &Path {
         self.data.as_deref().unwrap_or(self.own_folder())
     }
 
-    /// That of the job file.
+    /// The folder of the job file.
     pub(crate) fn own_folder(&self) -> &Path {
         let folder = self.file.as_deref().and_then(Path::parent);
         folder.unwrap_or(Path::new(""))
     }
 
-    /// Each after the name that it has among the files.
+    /// Its commands, keyed by their names in the list of files.
     pub fn commands(&self) -> BTreeMap<PathBuf, Command> {
         let named = |input: &Input| Some((command::name_for(&input.name), input.command.clone()?));
         self.inputs.iter().filter_map(named).collect()

@@ -426,7 +426,7 @@ impl FileArgs {
     }
 }
 
-/// The names under which a file has the lists and sets of the messages that its records can become.
+/// The names in the file of all list and set fields of the messages that it can produce.
 fn lists(program: &Program, options: &Options) -> Vec<String> {
     let types = &program.types;
     let named = options

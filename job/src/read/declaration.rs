@@ -6,7 +6,7 @@ use std::io::{self, Read};
 const STARTS: [&[u8]; 2] = [b"<?xml", b"OFXHEADER"];
 const MAX_BYTES: usize = 256;
 
-/// Adds further bytes to the first ones, for as long as they may be such a declaration.
+/// Reads more of the file for as long as its start could be a declaration.
 pub(super) fn read(
     source: &mut impl Read,
     first: &mut Vec<u8>,

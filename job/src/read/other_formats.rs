@@ -44,7 +44,7 @@ pub(super) const BINARY: [(&[u8], &str); 13] = [
     ),
 ];
 
-/// So much of the first line tells the format.
+/// This much of the first line is enough to recognise the format.
 pub(super) const MAX_START_BYTES: usize = 1000;
 
 /// How the first line of each starts, in lower case.

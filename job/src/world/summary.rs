@@ -25,7 +25,7 @@ pub struct Summary {
     doubts: Vec<ShownDoubt>,
 }
 
-/// One that was read to its end.
+/// A file that the run has read to its end.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct InputFile {
     pub input: String,
@@ -34,7 +34,7 @@ pub struct InputFile {
     pub records: u64,
 }
 
-/// One that was written.
+/// A file that the run has written.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ResultFile {
     pub message: String,

@@ -50,7 +50,7 @@ impl Parser<'_> {
                     .extend(self.present.wrong_checksum(name, u64::MAX));
             }
             let ends_inside_line = self.present.tally.lock().ends_inside_line;
-            // Neither a statement's entries nor the result of a part can have a line of totals.
+            // Bank statements and the results of parts never contain a line of totals.
             if !records.is_statement() && self.files.sha256s.is_empty() {
                 self.present.odd_rows = self.present.watched.finish(self.rules[0].leading_terms());
             }

@@ -300,7 +300,7 @@ impl Records {
         matches!(self.format, Format::Xml(_))
     }
 
-    /// Reads a whole file of XML, instead of its records.
+    /// Reads the structure of a whole XML file instead of its records.
     pub fn outline(&mut self) -> Result<Option<Outline>, Unusable> {
         match &mut self.format {
             Format::Xml(xml) => xml.outline().map(Some),
@@ -333,7 +333,7 @@ impl Records {
     }
 }
 
-/// The first line that is not blank; `None` if there is none. JSON and XML may have no line break, so there this gives only a start.
+/// The first line that is not blank; `None` if there is none. For JSON and XML, which can be one long line, this is only its start.
 fn first_line<'w>(
     window: &'w mut Window,
     input: &mut impl BufRead,

@@ -1,4 +1,4 @@
-//! Checks the ZIP archive of a workbook before the library reads it. That stops before it reaches a CRC, and has no limit on memory.
+//! Checks the ZIP archive of a workbook first, because calamine stops reading before the CRC, and has no limit on memory.
 
 use super::{MAX_UNPACKED_BYTES, damaged};
 use pasc_traces::bounded::too_large;

@@ -19,7 +19,7 @@ use std::io::{self, Cursor, ErrorKind, Read};
 use values::Kind;
 
 const MAX_FILE_BYTES: usize = 1 << 28;
-/// Of all parts of the archive, and of the table's text.
+/// Limits both the unpacked archive and the table's text.
 const MAX_UNPACKED_BYTES: usize = 1 << 30;
 const MAX_ROWS: u32 = 1 << 20;
 
@@ -222,7 +222,7 @@ impl Sheet {
         Ok(())
     }
 
-    /// All rows that have a value get the same width.
+    /// Pads every nonempty row to the same number of cells.
     fn into_text(mut self) -> io::Result<Vec<u8>> {
         self.cells.sort_unstable_by_key(|cell| cell.place);
         if self.cells.array_windows().any(|[a, b]| a.place == b.place) {

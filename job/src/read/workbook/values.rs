@@ -23,7 +23,7 @@ pub(super) enum Kind {
     Time,
     /// A time of day, or a length of time.
     Clock,
-    /// A date in the first weeks of the calendar, with its milliseconds. Among clocks, it is a length of time instead.
+    /// A date in the first weeks of the calendar, with its milliseconds. In a column of times, it is a duration instead.
     Early(u32),
 }
 

@@ -22,7 +22,7 @@ use std::io::{self, BufRead};
 use tree::Tree;
 use walker::{Element, Step, Walker, unfit};
 
-/// A bank statement shows what it is within this many steps, even inside an envelope.
+/// A bank statement is recognisable within this many steps, even inside an envelope.
 const STEPS_TO_STATEMENT: u64 = 2000;
 
 pub(crate) struct Xml {
@@ -50,7 +50,7 @@ enum Finder {
 struct Path {
     /// The name of a record comes last, after those of some elements around it.
     names: Vec<String>,
-    /// Whether the file has had a record, or an empty place for them.
+    /// Whether the file has had a record, or an empty parent element for records.
     is_confirmed: bool,
 }
 
@@ -60,7 +60,7 @@ impl Path {
             return false;
         };
         let (own, outer) = self.names.split_last().unwrap_or((&element.name, &[]));
-        // In OFX, an empty value can seem to hold the elements after it.
+        // OFX omits closing tags, so an empty element can look like the parent of its siblings.
         let leads_to = |elements: &[Element]| {
             let mut elements = elements.iter().rev();
             outer.iter().rev().all(|name| match is_ofx {
@@ -212,7 +212,7 @@ impl Xml {
 }
 
 impl Finder {
-    /// Takes a step outside the records, and returns whether it starts one.
+    /// Handles a step between records. Returns true if the step starts a record.
     fn take(&mut self, step: Step, path: &[Element], is_ofx: bool) -> io::Result<bool> {
         match self {
             Finder::Path(own) => return Ok(own.take(step, path, is_ofx)),

@@ -1,4 +1,4 @@
-//! Which elements a whole file of XML has, so that `pasc new --sample` can choose its records.
+//! The structure of a whole XML file, so that `pasc new --sample` can choose its records.
 
 use super::statement::starts_message;
 use super::walker::{Step, Walker};
@@ -82,7 +82,7 @@ impl Outline {
         indexes.take_while(|it| *it != 0).map(|it| &self.places[it])
     }
 
-    /// The path of the repeated elements that hold most of the file. If there are none, it is that of the innermost one that holds all.
+    /// The path of the repeated elements that hold most of the file, or else of the innermost element that holds all of it.
     pub fn records(&self) -> String {
         let all = 1..self.places.len();
         let weight = |index: &usize| self.places[*index].count + self.places[*index].parts;

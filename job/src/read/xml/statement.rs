@@ -22,15 +22,15 @@ pub const TEXTS: [&str; 8] = [
     "kind",
 ];
 
-/// The elements that hold a message of CAMT.053, 052 or 054, and those for one account.
+/// The top elements of CAMT.053, 052 and 054. Each holds one statement element per account.
 const MESSAGES: [&str; 3] = ["BkToCstmrStmt", "BkToCstmrAcctRpt", "BkToCstmrDbtCdtNtfctn"];
 const CAMT_STATEMENTS: [&str; 3] = ["Stmt", "Rpt", "Ntfctn"];
 const OFX_STATEMENTS: [&str; 3] = ["STMTRS", "CCSTMTRS", "INVSTMTRS"];
 const OFX_ACCOUNTS: [&str; 3] = ["BANKACCTFROM", "CCACCTFROM", "INVACCTFROM"];
-/// Of the elements in the list of a broker's statement, only these are no trades.
+/// In a broker's list of transactions, every element except these is a trade.
 const NO_TRADES: [&str; 4] = ["DTSTART", "DTEND", "INVBANKTRAN", "STMTTRN"];
 
-/// What stands above the entries.
+/// The account and currency that apply to the following entries.
 #[derive(Default)]
 pub(super) struct Statement {
     pub(super) has_begun: bool,
@@ -59,7 +59,7 @@ pub(super) fn starts_message(path: &[Element]) -> bool {
 }
 
 impl Statement {
-    /// Takes a step outside the entries, and returns whether it starts one.
+    /// Handles a step between entries. Returns true if the step starts an entry.
     pub(super) fn take(&mut self, step: Step, path: &[Element], is_ofx: bool) -> io::Result<bool> {
         let Some((last, above)) = path.split_last() else {
             return Ok(false);
@@ -163,7 +163,7 @@ impl Statement {
             )
             .into());
         }
-        // A reversal names the parties as the payment did that it takes back.
+        // A reversal keeps the debtor and creditor of the original payment.
         let is_reversal = matches!(first(tree, &["RvslInd"]), "true" | "1");
         let (party, account) = if is_debit == is_reversal {
             ("RltdPties.Dbtr", "RltdPties.DbtrAcct")
@@ -254,7 +254,7 @@ fn first<'t>(tree: &'t Tree, paths: &[&str]) -> &'t str {
     found.unwrap_or_default()
 }
 
-/// The first text at a path, and the number of all.
+/// The first text at a path, and the number of texts there.
 fn first_of<'t>(tree: &'t Tree, path: &str) -> (&'t str, usize) {
     let (mut first, mut count) = (None, 0);
     tree.each_text(&[path], &mut |text| {

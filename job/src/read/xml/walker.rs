@@ -70,7 +70,7 @@ pub(super) struct Element {
 pub(super) enum Step {
     Start,
     End,
-    /// It has no closing tag, so it is a value of OFX. Whatever seemed to be inside it stands beside it.
+    /// An OFX value without a closing tag has ended. Its apparent children are its siblings.
     ImpliedEnd,
 }
 
@@ -82,7 +82,7 @@ pub(super) struct Walker {
 
 #[derive(Default)]
 struct Open {
-    /// Those from `depth` on only keep their memory.
+    /// The elements from `depth` on are closed, and are kept to reuse their buffers.
     elements: Vec<Element>,
     depth: usize,
     is_ofx: bool,
@@ -256,7 +256,7 @@ impl Open {
         Ok(())
     }
 
-    /// Returns whether the library may have another idea of the open elements.
+    /// Returns whether quick-xml's stack of open elements may now differ from this one.
     fn take_end(&mut self, name: &str) -> io::Result<bool> {
         let mut open = self.elements[..self.depth].iter();
         let index = open

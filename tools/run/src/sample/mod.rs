@@ -196,7 +196,7 @@ impl Request<'_> {
                 "it is unclear where the table starts; give `--skip-lines COUNT` and `--delimiter`",
             ));
         }
-        // The copy of a sheet is JSON, which has no numbers of columns.
+        // A sheet is copied as JSON, which has no column numbers.
         if !contents.is_sheet {
             self.check_copy(&plan, sample.trace.1.clone())?;
         }

@@ -121,7 +121,7 @@ impl Whole {
             .to_string()
     }
 
-    /// The files that every part reads, and those of which each reads one. All come after the name of their input.
+    /// The files that all parts share, and the files that are split among them. Each is paired with the name of its input.
     fn files(&self) -> [Vec<(&str, &PathBuf)>; 2] {
         let (shared, split) = self.job.inputs.split_at(self.job.inputs.len() - 1);
         [shared, split].map(|inputs| {
@@ -197,7 +197,7 @@ impl Whole {
         Ok(())
     }
 
-    /// What a part has read besides the shared files, the number of those records, and its result with the SHA-256 that this must have.
+    /// Returns the part's own input, its number of records, and its result file with the expected SHA-256.
     fn part(
         &self,
         path: &Path,
