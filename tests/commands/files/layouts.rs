@@ -93,6 +93,10 @@ fn json_is_read_in_every_layout() {
         BODIES,
     );
     desk.refuses(format!("{{\"items\": {array}}}"), &["`items`", "--records"]);
+    desk.refuses(
+        format!(r#"{{"data": {{"count": 2, "items": {array}}}}}"#),
+        &["`data.items`", "--records"],
+    );
     let ran = desk.reads(
         format!("{FIRST}\n{{\"amount\":\n{SECOND}\n"),
         "--skip-malformed",

@@ -474,9 +474,12 @@ pub fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) 
             setting("output", "bodies")
         );
     }
-    let holds_records = |member: &&Member| matches!(member.value, Raw::Json(json) if json.strip_prefix('[').is_some_and(|rest| rest.trim_start().starts_with('{')));
-    if let Some(array) = members.iter().find(holds_records) {
-        let array = cited(&array.name);
+    let array = members.iter().find_map(|member| match member.value {
+        Raw::Json(json) => path_to_records(&member.name, &serde_json::from_str(json).ok()?),
+        _ => None,
+    });
+    if let Some(path) = array {
+        let array = cited(&path);
         advice += phrase!(
             "; if the records are in the array {array}, name it with {}",
             option("records")
@@ -486,4 +489,13 @@ pub fn missing(rules: &Rules, field: &str, column: &Column, members: &[Member]) 
         format!("{problem}; the record has {}", listed(members)),
         Some(advice),
     )
+}
+
+/// The path of the first array of objects in the value of this key.
+fn path_to_records(key: &str, value: &serde_json::Value) -> Option<String> {
+    if value.get(0).is_some_and(serde_json::Value::is_object) {
+        return Some(key.to_owned());
+    }
+    let mut fields = value.as_object()?.iter();
+    fields.find_map(|(name, inner)| path_to_records(&format!("{key}.{name}"), inner))
 }
