@@ -20,10 +20,10 @@ Examples:
     pasc serve counter.pasc --nodes 3 --restore monday.backup --replace
 
   One server for ZooKeeper clients on port 2181:
-    pasc serve zookeeper
+    pasc serve zookeeper --new-state
 
   Three nodes for Redis clients on this machine, on the ports 6379 to 6381:
-    pasc serve simplekv --nodes 3
+    pasc serve simplekv --nodes 3 --new-state
 
   In place of a stopped ZooKeeper server, with its settings and data:
     pasc serve zookeeper --config /etc/zookeeper/conf/zoo.cfg
