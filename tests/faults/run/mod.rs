@@ -35,11 +35,29 @@ fn wait_until_blocked(child: &Child) {
 
 /// Flips the lowest bit of the last byte of one copy of `needle`, in memory with these rights. Returns false if there are not that many copies.
 fn flip(child: &Child, rights: &str, needle: &[u8], copy: usize) -> bool {
-    flip_byte(child, rights, needle, needle.len() - 1, copy)
+    flip_byte(child, rights, Aim::at(needle, needle.len() - 1), copy)
 }
 
-/// Like [`flip`], for the byte at `index`.
-fn flip_byte(child: &Child, rights: &str, needle: &[u8], index: usize, copy: usize) -> bool {
+/// The byte at `index` in a copy of `needle` whose address is a multiple of `alignment`.
+#[derive(Clone, Copy)]
+struct Aim<'n> {
+    needle: &'n [u8],
+    index: usize,
+    alignment: usize,
+}
+
+impl<'n> Aim<'n> {
+    fn at(needle: &'n [u8], index: usize) -> Self {
+        Aim {
+            needle,
+            index,
+            alignment: 1,
+        }
+    }
+}
+
+/// Like [`flip`], for any byte.
+fn flip_byte(child: &Child, rights: &str, aim: Aim, copy: usize) -> bool {
     let process = format!("/proc/{}", child.id());
     let memory = File::options()
         .read(true)
@@ -53,12 +71,12 @@ fn flip_byte(child: &Child, rights: &str, needle: &[u8], index: usize, copy: usi
         let [start, end] = [start, end].map(|digits| u64::from_str_radix(digits, 16).unwrap());
         let mut bytes = vec![0; (end - start) as usize];
         if memory.read_exact_at(&mut bytes, start).is_ok() {
-            places.extend(
-                memchr::memmem::find_iter(&bytes, needle).map(|at| start + (at + index) as u64),
-            );
+            let found = memchr::memmem::find_iter(&bytes, aim.needle);
+            let aligned = found.filter(|at| at.is_multiple_of(aim.alignment));
+            places.extend(aligned.map(|at| start + (at + aim.index) as u64));
         }
     }
-    let flipped = [needle[index] ^ 1];
+    let flipped = [aim.needle[aim.index] ^ 1];
     places
         .get(copy)
         .inspect(|place| memory.write_all_at(&flipped, **place).unwrap())

@@ -1,6 +1,6 @@
 //! Bits that flip in the plan of one side: which column or key fills a field, and how its value is converted.
 
-use super::{flip_byte, wait_until_blocked};
+use super::{Aim, flip_byte, wait_until_blocked};
 use crate::common::{Ran, assert_has, command, file, folder};
 use std::io::{BufRead, BufReader, Write};
 use std::process::Stdio;
@@ -20,8 +20,8 @@ struct Input {
     next: String,
 }
 
-/// Flips one copy of `needle` between the two records. Gives `None` if there are not that many copies.
-fn run(program: &str, input: &Input, needle: &[u8], index: usize, copy: usize) -> Option<Ran> {
+/// Flips one copy between the two records. Gives `None` if there are not that many copies.
+fn run(program: &str, input: &Input, aim: Aim, copy: usize) -> Option<Ran> {
     let mut command = command(&["run", program, "--trace=-", "--as=Row", "--output=bodies"]);
     let piped = command.args(input.options).stdin(Stdio::piped());
     let piped = piped.stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -31,7 +31,7 @@ fn run(program: &str, input: &Input, needle: &[u8], index: usize, copy: usize) -
     let mut out = BufReader::new(child.stdout.as_mut().unwrap());
     out.read_line(&mut String::new()).unwrap();
     wait_until_blocked(&child);
-    let is_hit = flip_byte(&child, " rw-p ", needle, index, copy);
+    let is_hit = flip_byte(&child, " rw-p ", aim, copy);
     stdin.write_all(input.next.as_bytes()).unwrap();
     drop(stdin);
     let ran = Ran::of(child.wait_with_output().unwrap());
@@ -40,13 +40,13 @@ fn run(program: &str, input: &Input, needle: &[u8], index: usize, copy: usize) -
 
 /// No flip may change the output, and each side must have a copy that is in use.
 #[track_caller]
-fn check_every_copy(input: &Input, needle: &[u8], index: usize) {
+fn check_every_copy(input: &Input, aim: Aim) {
     const RIGHT: &str =
         r#"{"amount": 322, "at": "2030-01-31T08:00:00Z", "fee": null, "limit": 7654321}"#;
-    let name = format!("flips_{}", crc32fast::hash(needle));
+    let name = format!("flips_{}", crc32fast::hash(aim.needle));
     let program = file(&folder(&name), "echo.pasc", PROGRAM);
     let count_detected = || {
-        let runs = (0..).map_while(|copy| run(&program, input, needle, index, copy));
+        let runs = (0..).map_while(|copy| run(&program, input, aim, copy));
         let mut detected = 0;
         for ran in runs {
             // A damaged argument is noticed only after the right output.
@@ -61,7 +61,7 @@ fn check_every_copy(input: &Input, needle: &[u8], index: usize) {
     };
     // The layout of the heap varies from run to run, so a sweep can hit one copy twice and miss another.
     let hits_both_sides = (0..5).any(|_| count_detected() >= 2);
-    assert!(hits_both_sides, "{}", needle.escape_ascii());
+    assert!(hits_both_sides, "{}", aim.needle.escape_ascii());
 }
 
 #[test]
@@ -75,11 +75,17 @@ fn a_damaged_plan_of_a_table_ends_the_run() {
         first: format!("{names}amount,at,fee,limit\n{row}"),
         next: row,
     };
-    // The index of a column, a setting, the last time, and an encoded default.
-    check_every_copy(&input, &COLUMN.to_le_bytes(), 1);
-    check_every_copy(&input, b"77770", 4);
-    check_every_copy(&input, &TIME_MICROS.to_le_bytes(), 0);
-    check_every_copy(&input, &7_654_321_i64.to_le_bytes(), 0);
+    // Unaligned, these bytes also match any word with the value 1 that follows the right byte.
+    let column = Aim {
+        needle: &COLUMN.to_le_bytes(),
+        index: 1,
+        alignment: align_of::<usize>(),
+    };
+    check_every_copy(&input, column);
+    // A setting, the last time, and an encoded default.
+    check_every_copy(&input, Aim::at(b"77770", 4));
+    check_every_copy(&input, Aim::at(&TIME_MICROS.to_le_bytes(), 0));
+    check_every_copy(&input, Aim::at(&7_654_321_i64.to_le_bytes(), 0));
 }
 
 #[test]
@@ -91,5 +97,5 @@ fn a_damaged_key_that_was_learned_ends_the_run() {
         first: format!(r#"{{"amount": 1, "at": "{TIME}", "LIMIT": 1}}"#) + "\n",
         next: format!(r#"{{"amount": 322, "at": "{TIME}", "LIMIU": 1}}"#) + "\n",
     };
-    check_every_copy(&input, b"LIMIT", 4);
+    check_every_copy(&input, Aim::at(b"LIMIT", 4));
 }
