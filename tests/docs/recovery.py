@@ -229,6 +229,7 @@ def two_lost_disks():
         for member in (second, third):
             member.start()
         sees("a-majority-lost-their-disks", "If half of the members or more have lost their files", first.status)
+        wait_for("the new directories", lambda: second.files.exists() and third.files.exists())
         # The second attempt must keep the order that was placed after the first.
         for _ in range(2):
             assert restore_best(shop) != "rescue/monday.backup"

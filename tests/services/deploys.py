@@ -91,7 +91,7 @@ def stored(_options):
     with serving(service(EUROS + relay, 1)) as (member,):
         first = member.send("Price", "first", item=1, amount=7)
         member.send("Start")
-        roll([member], EUROS + relay.replace('mailbox "worker"', 'mailbox "wroker"'))
+        roll([member], EUROS + relay.replace('mailbox "worker"', 'mailbox "courier"'))
         member.await_status("would no longer be reliable")
         assert "no token has that name" in member.log()
         for count in range(1, 6):

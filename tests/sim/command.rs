@@ -181,10 +181,10 @@ fn the_report_counts_what_happened() {
     let ran = sim("commit", &["--seeds", "10"]);
     let printed = (ran.out + &ran.err).replace(',', "");
     assert!(printed.contains(&total), "{total}: {printed}");
-    assert!(
-        report["sent"]["Prepare"].as_u64().unwrap() >= 2000,
-        "{report:#}"
-    );
+    // A coordinator that stops between its commit and its sending loses both requests of a transaction.
+    let options = "--seeds 10 --set faults.asc=0 --set faults.crashes=0";
+    let report = json("commit", &Vec::from_iter(options.split(' ')));
+    assert_eq!(report["sent"]["Prepare"], 2000, "{report:#}");
 }
 
 #[test]
