@@ -134,10 +134,13 @@ impl<'a> Memory<'a> {
         if !self.forgotten.is_empty() {
             entries.retain(|it| !self.forgotten.contains_key(&file_of(it)));
         }
-        // Only a job that was changed after 0.1.4 can have this setting, and it says that the files overlap.
-        let skips = |source: &Source| source.identity.overlap == Some(Overlap::Skip);
-        if self.header.setup.is_none() && sources.iter().any(skips) {
-            self.outdated.extend(0..self.files.len());
+        // A state of format 1 has no digests at all.
+        let compares = |source: &Source| {
+            !source.identity.is_table && source.identity.overlap != Some(Overlap::Count)
+        };
+        if self.header.setup.is_none() && sources.iter().any(compares) {
+            let with_records = (0..self.files.len()).filter(|it| self.files[*it].records > 0);
+            self.outdated.extend(with_records);
         }
     }
 
@@ -296,10 +299,6 @@ impl<'a> Memory<'a> {
     fn into_survey(mut self) -> Survey {
         let mut survey = std::mem::take(&mut self.survey);
         let is_first = self.header.setup.is_none();
-        let gone = self
-            .files
-            .iter()
-            .filter(|it| it.learned.is_none() && is_first);
         if let Some(names) = self.names(self.outdated.iter().map(|index| &self.files[*index])) {
             let reason = if is_first {
                 "the state does not have its records yet"
@@ -311,11 +310,6 @@ impl<'a> Memory<'a> {
                  = put back those that a new export can overlap with, under any name that the input matches"
             );
             survey.doubts.push(Doubt::new(Cause::UnlearnedFile, text));
-        } else if let Some(names) = self.names(gone) {
-            survey.notes.push(format!(
-                "note: pasc cannot learn the records of the counted files that are gone or changed: {names}\n   \
-                 = it will notice a copy of such a file, but not an overlap with it, unless you put it back for one run"
-            ));
         }
         // A run must save what it has learned from a file that was put back.
         let mut files = self.header.files.iter().zip(&self.files);

@@ -45,7 +45,7 @@ fn a_record_is_known_however_it_is_saved() {
             "overlap = \"count\"",
         ];
         desk.fails("run", 1, &settings);
-        desk.fails("run", 1, &["has already counted, from a.csv:2"]);
+        desk.fails("run", 1, &["was already counted, from a.csv:2"]);
         assert_has(
             &desk.counts("run --allow overlap", 2).err,
             "skipped 1 known record in b.csv",
@@ -103,7 +103,7 @@ fn a_key_notices_other_content() {
     for (rows, said) in [
         (
             "2,bob,3,y",
-            "b.csv:2: another record with this key has already counted, from a.csv:3",
+            "b.csv:2: another record with this key was already counted, from a.csv:3",
         ),
         ("2,bob,2,z", "from a.csv:3"),
         ("2,bob,2,y\n2,bob,2,y", "b.csv:3"),

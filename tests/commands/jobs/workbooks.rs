@@ -118,7 +118,7 @@ fn an_input_can_move_on_to_the_next_sheet() {
     desk.must("run --new-state");
     desk.set(&with_sheets(&[("pay", "June")]));
     months(&desk, [&[1, 2], &[10, 2]]);
-    desk.fails("run", 1, &["has already counted"]);
+    desk.fails("run", 1, &["was already counted"]);
     months(&desk, [&[1, 2], &[10]]);
     desk.must("run");
     assert_total(&desk, 13);

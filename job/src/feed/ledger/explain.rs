@@ -63,7 +63,7 @@ impl Ledger<'_> {
     /// `places` are those of the earlier record and of this one, and `record` describes it.
     pub(crate) fn overlap(&self, identity: &Identity, places: [Earlier; 2], record: &str) -> Doubt {
         let [earlier, own] = places.map(|it| self.place(it));
-        let mut text = phrase!("{own}: this record has already counted, from {earlier}{record}");
+        let mut text = phrase!("{own}: this record was already counted, from {earlier}{record}");
         if self.files[places[0].file as usize].is_retracted {
             let option = self.count_option(places[1].file as usize);
             text += Phrase::from(format!(
@@ -83,7 +83,7 @@ impl Ledger<'_> {
     pub(crate) fn changed(&self, identity: &Identity, places: [Earlier; 2], record: &str) -> Doubt {
         let [earlier, own] = places.map(|it| self.place(it));
         let mut text = phrase!(
-            "{own}: another record with this key has already counted, from {earlier}{record}\n   = the two may also differ in a column that the program does not read"
+            "{own}: another record with this key was already counted, from {earlier}{record}\n   = the two may also differ in a column that the program does not read"
         );
         text += self.on_sources(identity, places).unwrap_or_default();
         text += phrase!(

@@ -67,7 +67,7 @@ fn known_content_never_counts_again() {
     desk.write("in/2.csv", gzip(PAYMENTS));
     desk.pay("in/3.csv", "bob,1");
     desk.pay("in/4.csv", "bob,1");
-    let places = "in/2.csv:2: this record has already counted, from in/1.csv in run 1";
+    let places = "in/2.csv:2: this record was already counted, from in/1.csv in run 1";
     desk.changes_nothing("run", 1, &[places, "Pay { who: \"ann\", amount: 1.5 }"]);
     let ran = desk.must("run --allow copied-file");
     assert_has(&ran.err, "in/4.csv has all records of in/3.csv");
@@ -75,7 +75,7 @@ fn known_content_never_counts_again() {
 
     assert_has(
         &piped(&desk, PAYMENTS, &[]).err,
-        "stdin:2: this record has already counted",
+        "stdin:2: this record was already counted",
     );
     for (text, code, rows) in [
         ("eve,1", 0, 5),

@@ -143,7 +143,9 @@ fn a_state_of_the_first_format_learns_its_records() {
     desk.remove("in/1.csv");
     desk.pay("in/2.csv", "bob,1");
     desk.changes_nothing("run --dry-run --overlap skip", 1, &["unlearned-file"]);
-    assert_has(&desk.must("run").err, "gone or changed: in/1.csv of run 1");
+    desk.changes_nothing("run", 1, &["unlearned-file", "in/1.csv of run 1"]);
+    desk.must("run --dry-run --overlap count");
+    desk.must("run --allow unlearned-file");
     desk.write("in/3.csv", PAYMENTS);
     desk.changes_nothing("run", 1, &["already counted"]);
     desk.remove("in/3.csv");
@@ -153,6 +155,21 @@ fn a_state_of_the_first_format_learns_its_records() {
     desk.pay("in/4.csv", "bob,2");
     desk.changes_nothing("run", 1, &["already counted"]);
     desk.must("history verify");
+}
+
+#[test]
+fn an_overlap_with_an_archived_file_of_the_first_format_does_not_count_twice() {
+    let desk = first_format("first_format_archived");
+    // This run saves nothing, so it learns nothing either.
+    desk.must("run --allow nothing-new");
+    desk.remove("in/1.csv");
+    desk.pay("in/2.csv", "bob,2\nbob,1");
+    desk.changes_nothing("run", 1, &["unlearned-file", "put back"]);
+    desk.write("in/1.csv", PAYMENTS);
+    desk.changes_nothing("run", 1, &["already counted"]);
+    desk.set(&format!("{BOOKS}overlap = 'skip'\n{OUTPUTS}"));
+    desk.must("run");
+    assert_eq!(desk.rows(), 4);
 }
 
 #[test]
