@@ -65,6 +65,7 @@ pub mod record {
     pub use crate::gate::record::{RECORD_MAGIC, needs_sync};
     pub use crate::gate::record::{pages_start, version_of};
     pub use crate::storage::RecoveryError;
+    pub use crate::storage::letter_case::version_without_case;
     pub use crate::storage::merge::Merge;
     pub use crate::storage::snapshot::{SNAPSHOT_MAGIC, SNAPSHOT_VERSION, snapshot_of};
     pub use crate::storage::{

@@ -3,6 +3,9 @@
 //! Keys often pass through `to_lower`. If a program that converts all letters took over from one that converts only ASCII, it would
 //! look for `büro` where the state has `bÜro`, and the other way round. So the state remembers what its program does.
 
+use super::schema::Schema;
+use crate::codec::frame::CRC_BYTES;
+use crate::gate::record::{pages_start, version_of};
 use crate::program::Program;
 use crate::program::migrations::Step;
 use crate::program::natives::Native;
@@ -62,4 +65,17 @@ impl LetterCase {
              To switch, add `migration {number} unicode_case {{ … }}`, which merges such keys; its body can be empty if there are none"
         )
     }
+}
+
+/// A version record without its header and its CRC, as a release before 0.2.0 writes it.
+///
+/// The members of a service compare a digest of these bytes, and the log keeps it, so all releases must agree on them.
+/// The letter case follows from the program, which the members compare too.
+pub fn version_without_case(record: &[u8]) -> Option<Vec<u8>> {
+    let (schema, types) = version_of(record)?;
+    let case_bytes = Schema::from_bytes(types)?.lineage().bytes_for_case();
+    let types = types.get(..types.len().checked_sub(case_bytes)?)?;
+    let pages = record.get(pages_start(record)..record.len().checked_sub(CRC_BYTES)?)?;
+    let words = [u64::MAX, 8 + types.len() as u64, schema].map(u64::to_le_bytes);
+    Some([words.as_flattened(), types, pages].concat())
 }

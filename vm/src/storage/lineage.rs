@@ -123,6 +123,16 @@ impl Lineage {
         postcard::to_vec(&(self, changes, CASE_FORMAT, self.case)).unwrap_or_default()
     }
 
+    /// How many bytes at the end of [`Lineage::to_bytes`] a release before 0.2.0 does not write.
+    pub(super) fn bytes_for_case(&self) -> usize {
+        let earlier = if self.changed.is_empty() && self.dropped.is_empty() {
+            postcard::to_vec(self)
+        } else {
+            postcard::to_vec(&(self, CHANGES_FORMAT, &self.changed, &self.dropped))
+        };
+        self.to_bytes().len() - earlier.map_or(0, |bytes| bytes.len())
+    }
+
     pub(super) fn from_bytes(bytes: &[u8]) -> Option<Lineage> {
         let (mut lineage, rest): (Lineage, _) = postcard::take_from_bytes(bytes).ok()?;
         if let [CHANGES_FORMAT, changed @ ..] = rest {
@@ -253,5 +263,7 @@ mod tests {
         assert_eq!(case(&short), Some(LetterCase::Unknown));
         let with_changes = [&short[..], &[CHANGES_FORMAT, 0, 0]].concat();
         assert_eq!(case(&with_changes), Some(LetterCase::Unknown));
+        let whole = lineage.to_bytes();
+        assert_eq!(whole[..whole.len() - lineage.bytes_for_case()], short);
     }
 }

@@ -6,7 +6,7 @@ mod ancestry;
 pub mod contents;
 pub(crate) mod convert;
 pub(crate) mod defragment;
-mod letter_case;
+pub(crate) mod letter_case;
 mod lineage;
 mod losses;
 pub(crate) mod merge;

@@ -26,9 +26,9 @@ use pasc_host::compact::{EPOCH_GAP, Origin, RESIDUE};
 use pasc_host::config::ModeName;
 use pasc_host::guard::{Damaged, checksum, twice};
 use pasc_host::machine::{Machine, Restoring, Saved, verified};
-use pasc_host::records::{CRC_BYTES, RECORD_HEADER};
 use pasc_host::version::{Version, decode_for_machine};
 use pasc_vm::record::stream::Image;
+use pasc_vm::record::version_without_case;
 use pasc_vm::recovery::RecoverError;
 use pasc_vm::upgrade::Plan;
 use pasc_vm::{Options, Program};
@@ -268,7 +268,9 @@ impl InPlace {
     pub fn digest(&self) -> u64 {
         let notices = self.activation[0].notices.iter().map(|it| it.1.as_slice());
         // The header of the record has the epoch, which differs between members.
-        let parts = notices.chain([&self.record[RECORD_HEADER..self.record.len() - CRC_BYTES]]);
+        // A damaged record gives a digest that no other member has.
+        let record = version_without_case(&self.record).unwrap_or_else(|| self.record.clone());
+        let parts = notices.chain([record.as_slice()]);
         checksum(&Vec::from_iter(parts)) | 1
     }
 
