@@ -313,6 +313,53 @@ fn a_long_row_among_short_ones_is_a_doubt_unless_all_end_with_a_delimiter() {
 }
 
 #[test]
+fn long_rows_are_a_doubt_if_each_may_have_a_split_value() {
+    let table = |rows: &str| files(&[format!("payee,amount,note\n{rows}")]);
+    for rows in [
+        "Bob,1,250.00,\n",
+        "Bob,-12,50,\n",
+        "Bob,12,5,\nAnn,3,10,\nCy,1,250.00,\n",
+        "\"Bob\",1,250.00,\r\n",
+    ] {
+        let mut short = table(rows);
+        short.options.table.has_short_rows = true;
+        assert_doubt(table(rows), Cause::LongRow, "stdin:2:");
+        assert_doubt(short, Cause::LongRow, "stdin:2:");
+    }
+    for text in [
+        "amount,payee,note\n5,Smith, Ann,\n",
+        "amount;payee;note\n5;rent; May;\n",
+        "amount,payee,note\n5,Smith,Ann,\n6,Bob,\n7,Cy,\n",
+        "payee,amount,fee,note\nBob,5,$1,250,\n",
+        "payee,amount,fee,note\nBob,5,12,50 EUR,\n",
+    ] {
+        assert_doubt(files(&[text]), Cause::LongRow, "stdin:2:");
+    }
+    let mut short = table("Bob,1,250.00,\nAnn,5.00,\n");
+    short.options.table.has_short_rows = true;
+    assert_doubt(short, Cause::LongRow, "stdin:2:");
+}
+
+#[test]
+fn a_delimiter_at_the_end_of_every_row_is_no_doubt() {
+    for (text, records) in [
+        ("payee,amount,note\nBob,1,x,\n", 1),
+        ("payee,amount,note\nBob,1.50,250,\n", 1),
+        ("payee,amount,note\nBob,1,\"250\",\n", 1),
+        ("payee,amount,note\n\"Smith, Ann\",1,,\n", 1),
+        ("payee,amount,note\nBob,1,250,\nAnn,2,x,\n", 2),
+        ("payee;amount;note\nBob;1;250;\n", 1),
+        ("day,amount,payee\n2030-01-02,250,Bob,\n", 1),
+        ("payee,amount,note\nA85,250,x,\n", 1),
+        ("payee, amount, note\nBob, 1, rent,\n", 1),
+        // The amount cannot be empty, so no value has moved into its column.
+        ("payee,count,amount\nBob,1,250.00,\n", 1),
+    ] {
+        assert_clean(files(&[text]), records);
+    }
+}
+
+#[test]
 fn two_spellings_that_differ_in_a_sign_are_a_doubt() {
     let bonds = |contents: &[&str]| {
         let mut files = files(contents);

@@ -219,6 +219,20 @@ fn short_rows_admit_no_long_row() {
 }
 
 #[test]
+fn a_split_amount_in_the_first_row_fails_the_run() {
+    let desk = Desk::echo("split_amount", "amount: Decimal");
+    let table = "payee,amount,note\nBob,1,250.00,\n";
+    let ran = desk.read(table, "");
+    assert_eq!(ran.code, 1);
+    assert_has(&ran.err, "input:2: this row has more cells");
+    desk.refuses(
+        format!("{table}Ann,5.00,\n"),
+        &["input:3", "line 2 has too many cells"],
+    );
+    desk.reads(table, "--allow long-row", r#"{"amount": 1}"#);
+}
+
+#[test]
 fn an_int_in_a_json_string_is_as_ambiguous_as_in_a_cell() {
     let desk = Desk::echo("quoted_ints", "n: int");
     desk.refuses(r#"{"n": "12.000"}"#, &["ambiguous", "--decimal-mark"]);

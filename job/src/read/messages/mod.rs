@@ -25,7 +25,7 @@ use pasc_traces::unusable::Unusable;
 use pasc_vm::Program;
 use pasc_vm::frame::{self, Header, MAX_ADDRESS_BYTES};
 use pasc_vm::program::marks::Marks;
-use pasc_vm::types::TypeId;
+use pasc_vm::types::{Field, Type, TypeId};
 use std::collections::BTreeMap;
 
 /// The sender of a record, unless an option names a field.
@@ -152,7 +152,7 @@ impl<'p> Messages<'p> {
     }
 
     /// The columns of the message of `--as`, each with its field and whether it is required.
-    fn columns<'r>(&self, rules: &'r Rules) -> Vec<(&'p str, &'r Column, bool)> {
+    fn columns<'r>(&self, rules: &'r Rules) -> Vec<(&'p Field, &'r Column, bool)> {
         let Some(record) = self.fixed.filter(|_| self.options.body_field.is_none()) else {
             return Vec::new();
         };
@@ -165,21 +165,26 @@ impl<'p> Messages<'p> {
             .enumerate();
         fields
             .filter(|(_, (_, column))| matches!(column.fact, None | Some(Fact::Reason)))
-            .map(|(index, (field, column))| {
-                (&*field.name, column, context.is_required(record, index))
-            })
+            .map(|(index, (field, column))| (field, column, context.is_required(record, index)))
             .collect()
     }
 
     /// The names by which the header of a table can be recognised.
     pub(crate) fn wanted(&self, rules: &Rules) -> Vec<Wanted> {
-        let envelope = self.options.envelope().map(|name| (name, true));
+        let envelope = self.options.envelope().map(|name| (name, true, false));
+        let types = &self.whose.program.types;
         let fields = self
             .columns(rules)
             .into_iter()
-            .map(|(_, column, is_required)| (column.wanted(), is_required));
+            .map(|(field, column, is_required)| {
+                let is_text = matches!(
+                    types.get(field.ty),
+                    Some(Type::Text | Type::Address | Type::Bytes)
+                );
+                (column.wanted(), is_required, is_required && !is_text)
+            });
         let mut wanted: Vec<Wanted> = Vec::new();
-        for (name, is_required) in envelope.chain(fields) {
+        for (name, is_required, needs_value) in envelope.chain(fields) {
             let is_position = name
                 .trim_start_matches(crate::read::records::table::NUMBERED)
                 .bytes()
@@ -188,6 +193,7 @@ impl<'p> Messages<'p> {
                 wanted.push(Wanted {
                     name: name.to_owned(),
                     is_required,
+                    needs_value,
                 });
             }
         }
@@ -224,7 +230,7 @@ impl<'p> Messages<'p> {
                 column.wanted().split('.').next().unwrap_or_default(),
             ];
             if is_required && !header.is_empty() && !paths.iter().any(is_in_header) {
-                return Err(missing(rules, field, column, &members));
+                return Err(missing(rules, &field.name, column, &members));
             }
         }
         Ok(())

@@ -9,6 +9,8 @@ use pasc_traces::phrase::{Phrase, switch};
 use pasc_traces::records::block::{Block, CHUNK_BYTES, Chunk};
 use pasc_traces::records::fields::Row;
 use pasc_traces::records::members::MAX_MEMBERS;
+use pasc_traces::spelling::numbers::{Number, unit_of};
+use pasc_traces::spelling::{Spelling, Unreadable};
 use std::ops::Range;
 
 /// Stands for the delimiter of a table with one column. UTF-8 never contains it.
@@ -396,4 +398,31 @@ impl Cells {
         let last = self.cells.iter().rposition(|cell| !cell.is_empty());
         last.map_or(0, |last| last + 1)
     }
+
+    /// Whether two neighbours without quotes look like one value, as in `1,250.00`, or `Smith, Ann` unless the table `is_spaced`.
+    #[cold]
+    pub(super) fn may_have_split_value(&self, is_spaced: bool) -> bool {
+        self.cells.array_windows().any(|[left, right]| {
+            let Some(joined) = self.text.get(left.start..right.end) else {
+                return false;
+            };
+            let Some((_, rest)) = joined.split_once(char::from(self.delimiter)) else {
+                return false;
+            };
+            let is_phrase = !is_spaced
+                && rest
+                    .strip_prefix(' ')
+                    .is_some_and(|word| word.starts_with(char::is_alphabetic));
+            !joined.contains('"') && (is_phrase || self.delimiter == b',' && is_amount(joined))
+        })
+    }
+}
+
+/// Whether a text is one number with a comma in it, perhaps with a sign or a unit.
+fn is_amount(text: &str) -> bool {
+    let digits = text.trim_matches(|char: char| !char.is_ascii_digit());
+    let number = Number::parse(digits, &Spelling::default(), true);
+    digits.contains(',')
+        && !matches!(number, Err(Unreadable::NotNumber))
+        && (unit_of(text).is_some() || !text.contains(char::is_alphabetic))
 }

@@ -19,6 +19,7 @@ use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting, switch};
 use pasc_traces::records::fields::Fields;
 use pasc_traces::spelling::cited;
+use pasc_traces::spelling::names::alike;
 use pasc_traces::spelling::numbers::has_decimal_comma;
 use pasc_traces::unusable::{Problem, Unusable};
 use std::collections::{BTreeMap, HashSet};
@@ -162,6 +163,11 @@ impl Table {
             table.names = names.collect();
             table.width.columns = table.names.len();
             table.width.named = table.cells.used();
+            let last = table.names.last().map_or("", String::as_str);
+            table.width.needs_last_value = wanted
+                .into_iter()
+                .flatten()
+                .any(|column| column.needs_value && alike(&column.name, last));
             let names = table.names[..table.width.named].iter().enumerate();
             table.longest_name = names
                 .filter(|(_, name)| !name.starts_with(NUMBERED))
@@ -176,6 +182,7 @@ impl Table {
             table.least_header_bytes = distinct.iter().map(String::len).sum();
             table.distinct_names = distinct.len();
             table.header = Some(table.cells.row().to_owned());
+            table.width.is_spaced = table.cells.trimmed > 0;
             table.cells.trimmed = 0;
             let is_check = |name: &String| name == checksums::NAME;
             if checks == Checks::Unseen && table.names.iter().any(is_check) {
@@ -330,6 +337,12 @@ impl Table {
         let found = self.cells.iter().len();
         let mut advice = if found > expected {
             "a cell that contains the delimiter needs quotes".into()
+        } else if found == self.width.columns
+            && let Some(line) = self.width.doubtful_line()
+        {
+            phrase!(
+                "if this row is right, line {line} has too many cells; a cell that contains the delimiter needs quotes"
+            )
         } else if self.cells.iter().any(is_date) {
             phrase!(
                 "if the missing cells are empty, add {}; otherwise, export the file again",

@@ -1,7 +1,8 @@
 //! Checks the number of cells in each row of a table.
 //!
 //! Some programs end every row with a delimiter, but not the header. So a row may have more cells than the header, if those are empty
-//! and the other rows agree. A single such row more likely has a value with a delimiter in it, which has shifted the later cells.
+//! and the other rows agree. But a *long* row also arises if a delimiter splits a value and the last column is empty, as in
+//! `Bob,1,250.00,`. So long rows are a doubt unless some of them cannot be read in that way.
 
 use super::TableOptions;
 use super::cells::Cells;
@@ -9,12 +10,19 @@ use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase::option;
 use pasc_traces::{Unusable, phrase};
 
+/// After this many, further long rows are not examined.
+const ENOUGH_VOTES: i64 = 100;
+
 #[derive(Default)]
 pub(super) struct Width {
     /// The cells of the header, or else of the first row.
     pub(super) columns: usize,
     /// The columns up to the last one that has a name.
     pub(super) named: usize,
+    /// Whether the program cannot read an empty cell in the last column.
+    pub(super) needs_last_value: bool,
+    /// Whether the header has spaces next to its delimiters.
+    pub(super) is_spaced: bool,
     allows_short_rows: bool,
     required: Option<u64>,
     /// The cells of the first row.
@@ -25,6 +33,8 @@ pub(super) struct Width {
     long_line: Option<u64>,
     /// The line of the first such row that is also longer than the first row.
     longer_line: Option<u64>,
+    /// The long rows that have no split value, minus the rows that were refused for being as wide as the header.
+    votes: i64,
 }
 
 impl Width {
@@ -57,15 +67,21 @@ impl Width {
             return Err(self.expected(found));
         }
         if self.allows_short_rows {
-            return self.check_uneven(cells, line);
-        }
-        if !self
+            self.check_uneven(cells, line)?;
+        } else if self
             .first
             .map_or(found >= self.named, |first| found == first)
         {
+            self.first = Some(found);
+        } else {
+            self.votes -= i64::from(found == self.columns);
             return Err(self.expected(found));
         }
-        self.first = Some(found);
+        if found > self.columns && self.votes < ENOUGH_VOTES {
+            self.long_line.get_or_insert(line);
+            self.votes +=
+                i64::from(self.needs_last_value || !cells.may_have_split_value(self.is_spaced));
+        }
         Ok(())
     }
 
@@ -75,9 +91,6 @@ impl Width {
             return Err(self.columns);
         }
         let first = *self.first.get_or_insert(found);
-        if found > self.columns {
-            self.long_line.get_or_insert(line);
-        }
         if found > self.columns.max(first) {
             self.longer_line.get_or_insert(line);
         }
@@ -92,13 +105,17 @@ impl Width {
         }
     }
 
-    /// About a long row that was read, because the rows before it did not contradict it.
-    pub(super) fn doubt(&self, file: &str) -> Option<Doubt> {
-        let line = if self.has_bare_end {
-            self.long_line?
+    /// A long row that was read, because the rows before it did not contradict it, but that may have shifted.
+    pub(super) fn doubtful_line(&self) -> Option<u64> {
+        if self.has_bare_end || self.votes <= 0 {
+            self.long_line
         } else {
-            self.longer_line?
-        };
+            self.longer_line
+        }
+    }
+
+    pub(super) fn doubt(&self, file: &str) -> Option<Doubt> {
+        let line = self.doubtful_line()?;
         let text = format!(
             "{file}:{line}: this row has more cells than the table has columns, so its values may have shifted; a cell that contains the delimiter needs quotes"
         );

@@ -27,6 +27,8 @@ const DELIMITERS: [u8; 4] = *b",|;\t";
 pub struct Wanted {
     pub(crate) name: String,
     pub(crate) is_required: bool,
+    /// Whether an empty cell is an error.
+    pub(crate) needs_value: bool,
 }
 
 /// Where a table starts, and how its rows are split.
