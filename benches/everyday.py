@@ -43,7 +43,7 @@ def run(engine: str, program: Path, messages: int, size: int) -> Run:
     trace = new_directory("everyday") / "trace.jsonl"
     bodies = ({"size": size, "seed": 1 + SEED_STEP * number} for number in range(messages))
     trace.write_text("".join(json.dumps({"from": "client", "type": "Run", "body": body}) + "\n" for body in bodies))
-    seconds, lines = timed(PASC, "run", program, "--trace", trace, "--mode", engine)
+    seconds, lines = timed(PASC, "run", program, "--trace", trace, "--mode", engine, "--two-cores=false", "--allow", "empty-file")
     return Run(seconds, [json.loads(line)["body"]["result"] for line in lines])
 
 
