@@ -2,7 +2,7 @@
 //!
 //! Some programs end every row with a delimiter, but not the header. So a row may have more cells than the header, if those are empty
 //! and the other rows agree. But a *long* row also arises if a delimiter splits a value and the last column is empty, as in
-//! `Bob,1,250.00,`. So long rows are a doubt unless some of them cannot be read in that way.
+//! `Bob,1,250.00,`. So long rows raise a doubt unless some of them are unambiguous.
 
 use super::TableOptions;
 use super::cells::Cells;
@@ -10,7 +10,7 @@ use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase::option;
 use pasc_traces::{Unusable, phrase};
 
-/// After this many, further long rows are not examined.
+/// Once a table has this many votes, its long rows are no longer examined.
 const ENOUGH_VOTES: i64 = 100;
 
 #[derive(Default)]
