@@ -21,6 +21,8 @@ TICKS = "{x:,.10g}"
 
 def style(system: str) -> tuple[str, str]:
     """A colour that colour-blind readers can tell from the others, and a marker."""
+    if system.endswith("without majorities"):
+        return "#cc79a7", "P"
     if system.startswith("hardened"):
         return ("#f0b060", "D") if "three" in system else ("#d55e00", "o")
     if system.startswith("plain"):

@@ -200,42 +200,36 @@ def pipelines(length: int) -> Callable[[int], Message]:
     return message
 
 
-def hardware() -> None:
-    """the cost of checksums, and two cores against one; needs valgrind and an idle machine"""
-    heading("program", "instructions with checksums", "µs on one core", "µs on two", "throughput on two")
+def checksums() -> None:
+    """the instructions that the checksums for repair add to the virtual machine; needs valgrind"""
+    heading("program", "instructions per message", "with checksums", "more")
     kv = "servers/simplekv/simplekv.pasc"
     for title, source, message, count in [
-        ("Paxos acceptor", "examples/acceptor/acceptor.pasc", accept, 200_000),
-        ("key-value store", "benches/programs/kv/program.pasc", put_or_get, 200_000),
-        ("SimpleKV, 1 command", kv, pipelines(1), 60_000),
-        ("SimpleKV, 16 commands", kv, pipelines(16), 6_000),
+        ("Paxos acceptor", "examples/acceptor/acceptor.pasc", accept, 10_000),
+        ("key-value store", "benches/programs/kv/program.pasc", put_or_get, 10_000),
+        ("SimpleKV, 1 command", kv, pipelines(1), 3_000),
+        ("SimpleKV, 16 commands", kv, pipelines(16), 300),
     ]:
         with tempfile.TemporaryDirectory() as folder:
             program = pathlib.Path(folder, pathlib.Path(source).stem + ".pascb")
             pasc("build", source, "-o", program)
-            empty, short, long = (write_trace(folder, program, message, size) for size in (1, count // 20, count))
-            counts = [instructions(program, short, *options) - instructions(program, empty, *options) for options in ([], ["--repair"])]
-            cores: list[list[str]] = [[], ["--two-cores"]]
-            rounds = [[seconds(program, long, *flag) - seconds(program, empty, *flag) for flag in cores] for _ in range(5)]
-        times = (f"{1e6 * statistics.median(times) / count:.1f}" for times in zip(*rounds, strict=True))
-        row(title, f"{counts[1] / counts[0] - 1:+.1%}", *times, f"{statistics.median(one / two for one, two in rounds):.2f}")
+            first, whole = (write_trace(folder, program, message, size) for size in (1, 1 + count))
+            without, added = (
+                (instructions(program, whole, *options) - instructions(program, first, *options)) // count for options in ([], ["--repair"])
+            )
+        row(title, without, added, f"{added / without - 1:+.1%}")
 
 
 def instructions(program: pathlib.Path, trace: pathlib.Path, *options: str) -> int:
-    """What the virtual machine executes for a trace."""
-    valgrind = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", "--toggle-collect=*machines*Gate*handle*"]
-    command = [*valgrind, os.environ["PASC"], "run", str(program), "--trace", str(trace), "--output", "frames", *options]
-    done = subprocess.run(command, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=True)
+    """What the virtual machine executes for a trace, on one core."""
+    entries = (f"--toggle-collect=*machines*Gate>::{name}" for name in ("handle", "stage", "commit_staged"))
+    valgrind = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *entries]
+    run = ["run", str(program), "--trace", str(trace), "--output", "frames", "--two-cores=false", *options]
+    done = subprocess.run([*valgrind, os.environ["PASC"], *run], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=True)
     return int(re.findall(r"Collected : (\d+)", done.stderr)[0])
 
 
-def seconds(program: pathlib.Path, trace: pathlib.Path, *options: str) -> float:
-    start = time.monotonic()
-    pasc("run", program, "--trace", trace, "--output", "frames", "--repair", *options)
-    return time.monotonic() - start
-
-
-PARTS = {part.__name__: part for part in [machine, processor, servers, repair, memory, cost, hardware]}
+PARTS = {part.__name__: part for part in [machine, processor, servers, repair, memory, cost, checksums]}
 
 
 def choose_binary() -> str:

@@ -24,7 +24,7 @@ from harness.simplekv import Redis, SimpleKv, cluster
 COMMANDS = ["GET", "SET", "INCR", "HSET", "SADD", "LPUSH", "RPOP", "ZADD"]
 # For each pipeline length, the number of requests as a multiple of `--requests`
 PIPELINES = {1: 1, 16: 6}
-SYSTEMS = ["hardened", "plain", "Redis", "hardened, three nodes"]
+SYSTEMS = ["hardened", "plain", "Redis", "hardened, three nodes", "hardened, three nodes without majorities"]
 
 
 def benchmark(server, name, pipeline, requests, keys):
@@ -54,13 +54,16 @@ def measure(nodes, name, pipeline, options):
 def speed(options):
     results = collections.defaultdict(list)
     singles = [SimpleKv(["durability=none"]), SimpleKv(["durability=none", "mode=plain"]), Redis()]
-    with serving(singles), serving(cluster(["durability=none", "params.majority=false"])) as nodes:
-        systems = dict(zip(SYSTEMS, [*([server] for server in singles), nodes], strict=True))
-        wait_until_caught_up(nodes)
+    clusters = [cluster(["durability=none"]), cluster(["durability=none", "params.majority=false"])]
+    with serving([*singles, *itertools.chain(*clusters)]):
+        systems = dict(zip(SYSTEMS, [*([server] for server in singles), *clusters], strict=True))
+        for nodes in clusters:
+            wait_until_caught_up(nodes)
         # Otherwise, GET would find no keys in the first round.
         for servers in systems.values():
             benchmark(servers[0], "SET", 16, 15 * options.requests, options.keys)
-        catch_up(nodes)
+        for nodes in clusters:
+            catch_up(nodes)
         for _, pipeline, name, system in itertools.product(range(options.rounds), PIPELINES, COMMANDS, SYSTEMS):
             results[name, pipeline, system].append(measure(systems[system], name, pipeline, options))
     if options.json:
