@@ -222,8 +222,8 @@ def checksums() -> None:
 
 def instructions(program: pathlib.Path, trace: pathlib.Path, *options: str) -> int:
     """What the virtual machine executes for a trace, on one core."""
-    entries = (f"--toggle-collect=*machines*Gate>::{name}" for name in ("handle", "stage", "commit_staged"))
-    valgrind = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", *entries]
+    # A batch goes through `stage` and `commit_staged`.
+    valgrind = ["valgrind", "--tool=callgrind", "--callgrind-out-file=/dev/null", "--toggle-collect=*machines*Gate>::*stage*"]
     run = ["run", str(program), "--trace", str(trace), "--output", "frames", "--two-cores=false", *options]
     done = subprocess.run([*valgrind, os.environ["PASC"], *run], stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True, check=True)
     return int(re.findall(r"Collected : (\d+)", done.stderr)[0])

@@ -156,7 +156,7 @@ LONG = {
         "benches/endurance.py kills --kills 20",
         "benches/repairs.py simplekv --keys 20000 --flips 50",
         "benches/repairs.py zookeeper --keys 20000 --flips 50",
-        "benches/figures.py cost",
+        "benches/figures.py cost checksums",
         "benches/storage.py 20",
         "benches/traces.py --messages 1000 --rounds 1",
         "benches/everyday.py --rounds 1",
