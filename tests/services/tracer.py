@@ -111,9 +111,10 @@ class Flip(threading.Thread):
         """Stops waiting for the moment."""
         self.is_cancelled = True
         while self.is_alive():
-            # A node ignores this signal, but its tracer wakes up.
+            # A node ignores this signal, but its tracer wakes up. A thread that has restarted the node now has the node's id.
             tgkill = 234
-            LIBC.syscall(tgkill, self.pid, self.tracee, int(signal.SIGWINCH))
+            for thread in {self.tracee, self.pid}:
+                LIBC.syscall(tgkill, self.pid, thread, int(signal.SIGWINCH))
             self.join(0.01)
 
     def resume(self, how, pending_signal=0):
