@@ -13,6 +13,8 @@ use std::time::Duration;
 const PAGE: u64 = 4096;
 /// Attempts to find a page with data, or a thread that computes.
 const ATTEMPTS: u32 = 20_000;
+/// Linux gives the same error for a thread that has just exited as for one that we may not trace, so only many of them count.
+const MAX_REFUSALS: u32 = 100;
 
 /// Draws a number below another one.
 pub type Draw<'d> = &'d mut dyn FnMut(u64) -> u64;
@@ -105,6 +107,7 @@ pub fn flip_memory(pid: i32, draw: Draw) -> io::Result<Option<String>> {
 
 /// Flips a bit of a general register of a thread that computes. What it was, or nothing if none does.
 pub fn flip_register(pid: i32, draw: Draw) -> io::Result<Option<String>> {
+    let mut refusals = 0;
     for _ in 0..ATTEMPTS {
         let threads = fs::read_dir(format!("/proc/{pid}/task"))?;
         let threads = threads.filter_map(|thread| thread.ok()?.file_name().to_str()?.parse().ok());
@@ -116,6 +119,7 @@ pub fn flip_register(pid: i32, draw: Draw) -> io::Result<Option<String>> {
         let thread = Pid::from_raw(threads[draw(threads.len() as u64) as usize]);
         match flip_in(thread, draw) {
             Ok(None) | Err(Errno::ESRCH) => {}
+            Err(Errno::EPERM) if refusals < MAX_REFUSALS => refusals += 1,
             flipped => return Ok(flipped?),
         }
     }
@@ -158,4 +162,41 @@ fn flip_in(thread: Pid, draw: Draw) -> Result<Option<String>, Errno> {
     })();
     ptrace::detach(thread, None)?;
     flipped
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use nix::sys::signal::{Signal, kill};
+    use nix::sys::wait::{Id, waitid};
+    use std::process::Command;
+
+    #[test]
+    fn a_thread_that_exits_after_it_was_chosen_is_a_miss() {
+        let mut busy = Command::new("sh");
+        let mut child = busy
+            .args(["-c", "while :; do :; done"])
+            .spawn()
+            .expect("sh starts");
+        let pid = Pid::from_raw(child.id().cast_signed());
+        let mut end_the_chosen = |_| {
+            kill(pid, Signal::SIGKILL).expect("killed");
+            waitid(Id::Pid(pid), WaitPidFlag::WEXITED | WaitPidFlag::WNOWAIT).expect("it exits");
+            0
+        };
+        let flipped = flip_register(pid.as_raw(), &mut end_the_chosen);
+        child.kill().expect("killed");
+        child.wait().expect("it exits");
+        assert_eq!(flipped.expect("no error"), None);
+    }
+
+    #[test]
+    fn a_process_that_may_not_be_traced_is_an_error() {
+        // No process may trace itself.
+        let flipped = flip_register(std::process::id().cast_signed(), &mut |_| 0);
+        assert_eq!(
+            flipped.expect_err("refused").raw_os_error(),
+            Some(Errno::EPERM as i32)
+        );
+    }
 }
