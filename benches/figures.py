@@ -236,7 +236,8 @@ def choose_binary() -> str:
     """Sets PASC for this script and those that it starts. Returns where the binary comes from."""
     if given := os.environ.get("PASC"):
         os.environ["PASC"] = os.path.abspath(given) if os.sep in given else given
-        return "the binary in PASC"
+        # It may be from another commit than the scripts.
+        return subprocess.check_output([os.environ["PASC"], "--version"], text=True).strip()
     subprocess.run(["cargo", "build", "--release", "--target-dir", "target"], cwd=ROOT, check=True)
     os.environ["PASC"] = str(ROOT / "target/release/pasc")
     return "a release build"
@@ -250,7 +251,8 @@ def describe_conditions(binary: str) -> str:
     models = re.findall(r"model name\s*: (.*)", pathlib.Path("/proc/cpuinfo").read_text())
     memory_gib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") / 2**30
     cores = f"{len(os.sched_getaffinity(0))} of {len(models)} cores of {models[0] if models else platform.machine()}"
-    return f"{datetime.date.today()}, commit {commit or 'unknown'}, {binary}\n{cores}, {memory_gib:.0f} GiB, Linux {platform.release()}"
+    versions = f"{binary}, scripts of commit {commit or 'unknown'}"
+    return f"{datetime.date.today()}, {versions}\n{cores}, {memory_gib:.0f} GiB, Linux {platform.release()}"
 
 
 def main() -> None:
