@@ -157,5 +157,5 @@ def draw(part: str, series: Series, file: Path) -> None:
     figure = Figure(layout="constrained", facecolor="white")
     PLOTS[part](figure, series)
     legend = {label: handle for axes in figure.axes for handle, label in zip(*axes.get_legend_handles_labels(), strict=True)}
-    figure.legend(legend.values(), legend.keys(), loc="outside lower center", ncols=len(legend), frameon=False)
+    figure.legend(legend.values(), legend.keys(), loc="outside lower center", ncols=min(len(legend), 4), frameon=False)
     figure.savefig(file, metadata={"Date": None})
