@@ -4,6 +4,7 @@
 The binary has run once, and so has recorded its checksum. With `--package`, it has the checksum of a package instead, and no cache.
 Callgrind lists the instructions that a run executes in each mode. Each flip hits one of them, in a copy of the binary. By default,
 all instructions are equally likely, however often they run. The script needs x86-64, valgrind and objdump.
+It exits 1 if a flip is silent.
 """
 
 import argparse
@@ -160,6 +161,7 @@ def main() -> int:
         shutil.copy(ROOT / "tests/faults/run/till.pasc", folder)
         subprocess.run([binary, "build", "till.pasc"], cwd=folder, check=True, capture_output=True)
         elf = binary.read_bytes()
+        silent = 0
         print("| mode | instructions | flips |", " | ".join(COLUMNS), "|")
         for mode in MODES:
             addresses = sorted(address for address, count in executed(binary, mode).items() if count >= args.min_count)
@@ -167,13 +169,14 @@ def main() -> int:
             sizes = lengths(elf, chosen, folder / "instructions")
             places = [(address + draw.randrange(size), draw.randrange(8)) for address, size in zip(chosen, sizes, strict=True)]
             outcomes = campaign(binary, elf, mode, places)
+            silent += outcomes["silent"]
             print(
                 f"| `{mode}` | {len(addresses):,} | {args.flips:,} |",
                 " | ".join(f"{outcomes[name]:,}" for name in COLUMNS),
                 "|",
                 flush=True,
             )
-    return 0
+    return int(silent > 0)
 
 
 if __name__ == "__main__":

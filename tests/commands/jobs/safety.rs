@@ -400,6 +400,30 @@ fn a_binary_that_has_changed_since_its_first_start_or_its_packaging_is_refused()
 }
 
 #[test]
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+fn damaged_formatting_cannot_pass_for_a_first_start() {
+    use object::{Object, ObjectSection, ObjectSymbol};
+    // `xor eax, eax` and `ret`: the function succeeds, and writes nothing.
+    const NOTHING: [u8; 3] = [0x31, 0xc0, 0xc3];
+    let image = fs::read(executable()).unwrap();
+    let elf = object::File::parse(&*image).unwrap();
+    let shows_u64 =
+        |name: &str| name.contains("4core3fmt3num3impy") && name.ends_with("7Display3fmt");
+    let mut symbols = elf.symbols();
+    let function = symbols.find(|it| it.name().is_ok_and(shows_u64)).unwrap();
+    let code = elf.section_by_name(".text").unwrap();
+    let at = function.address() - code.address() + code.file_range().unwrap().0;
+
+    let desk = Desk::new("job_binary_formatting", "");
+    let start = "XDG_CACHE_HOME=$PWD/cache ./pasc --version";
+    assert_eq!(desk.shell(&format!("cp $PASC pasc; {start}")).code, 0);
+    desk.write("nothing", NOTHING);
+    let damage = format!("dd if=nothing of=pasc bs=1 seek={at} conv=notrunc");
+    assert_eq!(desk.shell(&format!("{damage} && {start}")).code, 4);
+    desk.remove("pasc");
+}
+
+#[test]
 fn a_new_project_holds_no_value_of_its_sample() {
     let desk = Desk::new("job_private_sample", "");
     desk.write(

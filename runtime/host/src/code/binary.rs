@@ -5,11 +5,12 @@
 
 use super::{FILE_SUMS, SUM_BYTES, mapped_bytes};
 use memmap2::MmapOptions;
-use pasc_traces::json::hex;
+use std::ffi::OsString;
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::ffi::OsStringExt;
 use std::os::unix::fs::{FileExt, symlink};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 /// `packaging/stamp` appends the CRC and then this.
 const STAMP: [u8; 8] = *b"PASCSUM1";
@@ -42,9 +43,9 @@ pub(super) fn find_damage() -> io::Result<Option<String>> {
     };
     // A link is made in one step, so it is never seen half written.
     let sum = checksum(&file, mapped_bytes()?.min(length))?;
-    let found = PathBuf::from(format!("{sum:08x}"));
+    let found = format!("{sum:08x}");
     match record.read_link() {
-        Ok(known) if known != found => {
+        Ok(known) if known.as_os_str() != &*found => {
             let advice = format!(
                 "; if the error stays, that first start saw the damage, so remove {}",
                 record.display()
@@ -69,21 +70,34 @@ fn describe(since: &str, advice: &str) -> String {
 }
 
 /// Stripping a file keeps its build id, so the name has its length too.
+///
+/// A damaged binary that looks under another name takes this start for its first. So no code that results depend on may make the
+/// name, such as `format!`, a search of `memchr` or `Path::join`: one flip there would spoil the results and skip the check.
 fn record_of(file: &File, length: u64) -> io::Result<Option<PathBuf>> {
     let mut header = [0; HEADER_BYTES];
     file.read_exact_at(&mut header, 0)?;
-    let id = memchr::memmem::find(&header, BUILD_ID).and_then(|at| {
+    let note = (header.windows(BUILD_ID.len())).position(|bytes| bytes == BUILD_ID);
+    let id = note.and_then(|at| {
         let bytes = u32::from_ne_bytes(*header[..at].last_chunk()?);
         header[at + BUILD_ID.len()..].get(..bytes as usize)
     });
-    let chosen =
-        std::env::var_os("XDG_CACHE_HOME").filter(|folder| Path::new(folder).is_absolute());
-    let cache = chosen
-        .map(PathBuf::from)
-        .or_else(|| Some(std::env::home_dir()?.join(".cache")));
-    Ok(cache
-        .zip(id)
-        .map(|(cache, id)| cache.join(format!("pasc/binaries/{}-{length}", hex(id)))))
+    Ok(cache().zip(id).map(|(mut path, id)| {
+        path.extend(b"/pasc/binaries/");
+        for byte in id.iter().chain(&length.to_be_bytes()) {
+            path.extend([b'a' + (byte >> 4), b'a' + (byte & 15)]);
+        }
+        OsString::from_vec(path).into()
+    }))
+}
+
+fn cache() -> Option<Vec<u8>> {
+    let chosen = std::env::var_os("XDG_CACHE_HOME").map(OsString::into_vec);
+    let absolute = chosen.filter(|folder| folder.starts_with(b"/"));
+    absolute.or_else(|| {
+        let mut home = std::env::home_dir()?.into_os_string().into_vec();
+        home.extend(b"/.cache");
+        Some(home)
+    })
 }
 
 #[allow(
