@@ -71,8 +71,8 @@ fn describe(since: &str, advice: &str) -> String {
 
 /// Stripping a file keeps its build id, so the name has its length too.
 ///
-/// A damaged binary that looks under another name takes this start for its first. So no code that results depend on may make the
-/// name, such as `format!`, a search of `memchr` or `Path::join`: one flip there would spoil the results and skip the check.
+/// If damage changes the name, no record is found, and the check is skipped. So the name is built without `format!`, `memchr` or
+/// `Path::join`. Results depend on those too, so one flip in them could both spoil a result and skip the check.
 fn record_of(file: &File, length: u64) -> io::Result<Option<PathBuf>> {
     let mut header = [0; HEADER_BYTES];
     file.read_exact_at(&mut header, 0)?;
