@@ -45,7 +45,7 @@ SHORT = {
     "large": [f"{ZOOKEEPER}/large.py --count 25000"],
     "disks": [
         "tests/node/disks.py --rounds 4",
-        "tests/node/storage.py disk ensemble reuse snapshots",
+        "tests/node/storage.py disk tight_merge ensemble reuse snapshots",
         "tests/services/slips.py last_holder unequal_disks",
     ],
     "kazoo": [

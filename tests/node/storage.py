@@ -3,6 +3,7 @@
 
 import contextlib
 import itertools
+import json
 import os
 import re
 import shutil
@@ -38,6 +39,27 @@ static _Atomic int calls;
     if (++calls == atoi(getenv("KILL_AT"))) raise(9); \
     return ((int (*)(void *, void *))dlsym(RTLD_NEXT, #name))(a, b); }
 WRAP(fsync) WRAP(rename) WRAP(unlink)
+"""
+
+# Before a snapshot is synced, this creates the file $GATE, and waits until the file $GATE.open exists.
+GATE = r"""
+#define _GNU_SOURCE
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+int fsync(int file) {
+    char link[64], path[4096] = {0}, opened[4096];
+    sprintf(link, "/proc/self/fd/%d", file);
+    sprintf(opened, "%s.open", getenv("GATE"));
+    if (readlink(link, path, sizeof path - 1) > 0 && strstr(path, "snapshot-")) {
+        close(creat(getenv("GATE"), 0600));
+        while (access(opened, F_OK)) usleep(10000);
+    }
+    return syscall(SYS_fsync, file);
+}
 """
 
 
@@ -92,6 +114,28 @@ def disk(_):
         for node in nodes:
             stack.callback(node.start().kill)
         fill_and_clear(nodes, 15 << 20)
+
+
+def tight_merge(_):
+    """A merge that needs the whole reserve still ends, although the log takes all the room that its snapshots leave."""
+    folder, (node,) = new_directory("gate"), members(1)
+    subprocess.run(["cc", "-shared", "-fPIC", "-xc", "-", "-o", folder / "gate.so"], input=GATE.encode(), check=True)
+    with small_disks([node.data]), contextlib.ExitStack() as stack:
+        stack.callback(node.start().kill)
+        for first in range(0, 280, 10):
+            assert node.call("Fill", first=first, count=10, length=60_000)[0] == 200
+        node.stop()
+        os.truncate(node.files / "reserve", 280 * 60_000 + 700_000)
+        (node.data / "ballast").write_bytes(bytes(shutil.disk_usage(node.data).free))
+        node.environment = {"LD_PRELOAD": str(folder / "gate.so"), "GATE": str(folder / "gate")}
+        node.start().wait()
+        wait_for("the merge", (folder / "gate").exists)
+        note = json.dumps({"line": "x" * 50_000})
+        wait_for("a full disk", lambda: node.request(node.port, "/Note", note) and not shutil.disk_usage(node.data).free)
+        (folder / "gate.open").touch()
+        assert node.call("Clear")[0] == 204
+        wait_for("the space", lambda: node.stored_bytes() < 12 << 20)
+        check_logs([node])
 
 
 @contextlib.contextmanager
@@ -221,7 +265,7 @@ def has_switched(node):
 
 
 def main():
-    scenarios = {scenario.__name__: scenario for scenario in (disk, ensemble, memory, reuse, snapshots, conversion)}
+    scenarios = {scenario.__name__: scenario for scenario in (disk, tight_merge, ensemble, memory, reuse, snapshots, conversion)}
     parser = argument_parser(__doc__)
     parser.add_argument("scenarios", nargs="+", choices=scenarios)
     names = parser.parse_args().scenarios

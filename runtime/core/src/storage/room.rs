@@ -152,7 +152,8 @@ impl Room {
         }
     }
 
-    /// Frees room for a snapshot, or fails and changes nothing.
+    /// Frees room for a snapshot, or fails and changes nothing. The log may take whatever is free, so the room for the manifest
+    /// stays in the reserve.
     pub(super) fn make(&self, bytes: u64) -> io::Result<()> {
         let missing = || (bytes + MIN_BYTES + bytes / 16).saturating_sub(self.free_bytes());
         if missing() == 0 {
@@ -160,7 +161,9 @@ impl Room {
         }
         self.check(bytes)?;
         self.drop_spare();
-        found(self.shorten_reserve(self.length(RESERVE)?.saturating_sub(missing()))).map(drop)
+        let length = self.length(RESERVE)?;
+        let rest = length.saturating_sub(missing()).max(MIN_BYTES.min(length));
+        found(self.shorten_reserve(rest)).map(drop)
     }
 
     /// Returns whether there was one.
@@ -190,12 +193,17 @@ impl Room {
 
     /// Returns whether another attempt may succeed.
     fn make_or_wait(&self, name: &str) -> bool {
-        let waits_for_merge =
-            self.is_patient() && number_of(name).is_some() && self.is_merging.load(SeqCst);
+        let yields =
+            || self.is_patient() && number_of(name).is_some() && self.is_merging.load(SeqCst);
+        let waits_for_merge = yields();
         if name != SPARE && self.drop_spare() || !waits_for_merge && self.draw_on_reserve() {
             return true;
         }
         if self.is_patient() {
+            self.files.system().sleep(RETRY);
+        }
+        // The merge has taken the last of the reserve, and cannot end if the log takes that room from it.
+        while yields() && self.length(RESERVE).is_ok_and(|length| length == 0) {
             self.files.system().sleep(RETRY);
         }
         self.is_patient() || waits_for_merge
