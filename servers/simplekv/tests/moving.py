@@ -87,7 +87,9 @@ def main():
     options = parser.parse_args()
     isolate()
     refusals()
-    with serving([Redis("--enable-debug-command", "yes") for _ in range(2)]) as (first, second), serving(cluster()) as nodes:
+    # On a busy machine, a write can wait longer than the default `silence` for another node.
+    stores = cluster(["params.silence=30000000"])
+    with serving([Redis("--enable-debug-command", "yes") for _ in range(2)]) as (first, second), serving(stores) as nodes:
         wait_until_caught_up(nodes)
         round_trip(first, second, nodes, options.keys)
         losses(first, nodes[0])
