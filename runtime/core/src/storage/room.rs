@@ -193,17 +193,17 @@ impl Room {
 
     /// Returns whether another attempt may succeed.
     fn make_or_wait(&self, name: &str) -> bool {
-        let yields =
+        let must_wait_for_merge =
             || self.is_patient() && number_of(name).is_some() && self.is_merging.load(SeqCst);
-        let waits_for_merge = yields();
+        let waits_for_merge = must_wait_for_merge();
         if name != SPARE && self.drop_spare() || !waits_for_merge && self.draw_on_reserve() {
             return true;
         }
         if self.is_patient() {
             self.files.system().sleep(RETRY);
         }
-        // The merge has taken the last of the reserve, and cannot end if the log takes that room from it.
-        while yields() && self.length(RESERVE).is_ok_and(|length| length == 0) {
+        // The merge has taken the last of the reserve, and cannot finish if the log takes that room.
+        while must_wait_for_merge() && self.length(RESERVE).is_ok_and(|length| length == 0) {
             self.files.system().sleep(RETRY);
         }
         self.is_patient() || waits_for_merge
