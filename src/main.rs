@@ -139,7 +139,7 @@ fn main() -> ExitCode {
     if std::env::args_os().nth(1).as_deref() == Some(pasc_inject::native::PROCESS.as_ref()) {
         return pasc_inject::native::serve();
     }
-    pasc_job::code_check::refuse_damaged_binary();
+    pasc_job::run::code_check::refuse_damaged_binary();
     let ended = match parse() {
         Ok((Cli { command, global }, matches)) => {
             global.apply();

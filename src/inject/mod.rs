@@ -16,7 +16,7 @@ mod run;
 use crate::cli::inject::{InjectArgs, Level};
 use pasc_console::exit::{Code, Failed};
 use pasc_inject::{Workload, WorkloadInput};
-use pasc_job::machine::Subject;
+use pasc_job::run::machine::Subject;
 
 /// Runs the campaign that the arguments ask for, in each mode.
 pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {

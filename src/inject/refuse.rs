@@ -163,7 +163,7 @@ pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
         ),
     ];
     if let Some(word) = args.run.words().first() {
-        let name = pasc_job::options::words::name_of(word);
+        let name = pasc_job::describe::options::words::name_of(word);
         return Err(Failed::usage(format!(
             "`--{name}` has no effect with {own_program}"
         )));

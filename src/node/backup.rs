@@ -133,7 +133,7 @@ pub(crate) struct DumpArgs {
 
 /// Writes the data of a process as JSON Lines.
 pub(crate) fn dump(args: &DumpArgs) -> Result<Code, Failed> {
-    if pasc_job::state::format::is_state(&args.source) {
+    if pasc_job::books::state::format::is_state(&args.source) {
         return pasc_run::commands::dump::dump(&pasc_run::commands::dump::DumpArgs {
             source: args.source.clone(),
             output: args.output.clone(),

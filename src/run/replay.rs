@@ -2,7 +2,7 @@
 
 use pasc_backup::data;
 use pasc_console::exit::{Code, Failed};
-use pasc_job::machine::Subject;
+use pasc_job::run::machine::Subject;
 use pasc_run::cli::run::{NodeSupport, ParseAgain, RunArgs, SavedState};
 use pasc_vm::record::contents::Contents;
 use std::path::Path;

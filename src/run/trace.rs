@@ -7,8 +7,8 @@ use pasc_console::exit::{Code, Failed};
 use pasc_console::output::begin_records;
 use pasc_console::report::say;
 use pasc_host::Span;
-use pasc_job::doubts::Policy;
-use pasc_job::feed::{Reading, Source};
+use pasc_job::describe::doubts::Policy;
+use pasc_job::read::feed::{Reading, Source};
 use pasc_run::cli::files::FileArgs;
 use pasc_run::cli::mode::{self, ModeName};
 use pasc_run::cli::outputs::ReplaceArgs;
@@ -175,7 +175,7 @@ pub(crate) fn trace(command: &TraceCommand) -> Result<Code, Failed> {
                 skips_copies: policy.allows_somewhere(pasc_traces::doubt::Cause::CopiedFile),
                 ..Reading::default()
             };
-            pasc_job::code_check::start();
+            pasc_job::run::code_check::start();
             convert(whose, &reading, &args.output, &policy)
         }),
         TraceCommand::Compare(args) => with_program(&args.program, &args.own, |whose| {

@@ -6,8 +6,8 @@
 use crate::common::{in_home, root};
 use pasc_host::config::ModeName;
 use pasc_host::timers::Timers;
-use pasc_job::machine::{self, start_before};
 use pasc_job::read::Reader;
+use pasc_job::run::machine::{self, start_before};
 use pasc_lang::SourceFile;
 use pasc_traces::{Record, Whose};
 use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Plain, Process};

@@ -4,7 +4,7 @@
 //! with the plans of `pasc-traces`. `parser/` drives these stages, and `odd_rows/` watches for totals and balances.
 
 mod declaration;
-pub(crate) mod digest;
+pub mod feed;
 pub mod intake;
 mod messages;
 mod odd_rows;

@@ -1,6 +1,6 @@
 //! Counts, hashes and verifies the bytes of a file as they pass, after unpacking and before any change of encoding.
 
-use crate::shared::Shared;
+use crate::run::shared::Shared;
 use encoding_rs::{Decoder, Encoding, UTF_8};
 use pasc_traces::FAILURE_LINE;
 use pasc_traces::checksums::Follower;

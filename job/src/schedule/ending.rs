@@ -2,7 +2,7 @@
 
 use super::Schedule;
 use super::next::Phase;
-use crate::plan::Delivery;
+use crate::describe::plan::Delivery;
 use pasc_console::report::count_grouped;
 use pasc_traces::doubt::Cause;
 use pasc_traces::phrase;

@@ -5,14 +5,15 @@
 
 pub(crate) mod clock;
 mod ending;
+pub mod limits;
 mod next;
 mod outcome;
 mod recorded;
 mod timeline;
 
-use crate::feed::Feed;
-use crate::plan::{Delivery, Plan};
-use crate::state::format::Header;
+use crate::books::state::format::Header;
+use crate::describe::plan::{Delivery, Plan};
+use crate::read::feed::Feed;
 use next::Phase;
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
@@ -177,7 +178,7 @@ impl<'a> Schedule<'a> {
         self.members[self.input.process].whose
     }
 
-    /// Whether the present input may visit the whole state, and so gets [limits that grow with it](crate::limits).
+    /// Whether the present input may visit the whole state, and so gets [limits that grow with it](crate::schedule::limits).
     #[inline]
     pub(crate) fn is_report(&self) -> bool {
         self.is_ending() || self.input.fired_until.is_some() && self.plan.reading.is_foreign()

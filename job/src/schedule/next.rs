@@ -4,8 +4,8 @@
 //! ordinals, shifted to make room for added inputs, so the machine still refuses a repeated record. Otherwise the run numbers all inputs.
 
 use super::{Action, Input, Schedule, clock};
-use crate::machine::{MAX_CONSEQUENCES, start_before};
 use crate::read::Step;
+use crate::run::machine::{MAX_CONSEQUENCES, start_before};
 use pasc_console::exit::{Code, Failed};
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;

@@ -1,7 +1,7 @@
 //! Takes what a machine has made of an input. Each output has a CRC, and the state counts inputs and outputs.
 
 use super::Schedule;
-use crate::machine::{Machines, Process, ended};
+use crate::run::machine::{Machines, Process, ended};
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;

@@ -4,10 +4,10 @@
 //! know which they have, so the schedule reads ahead only when it first has an input of its own.
 
 use super::Schedule;
-use crate::feed::Feed;
-use crate::options::schedule::TimersBy;
-use crate::plan::Plan;
+use crate::describe::options::schedule::TimersBy;
+use crate::describe::plan::Plan;
 use crate::read::Step;
+use crate::read::feed::Feed;
 use pasc_console::exit::{Code, Failed};
 use pasc_host::timers::Timers;
 use pasc_traces::phrase;

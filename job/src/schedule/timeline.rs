@@ -1,7 +1,7 @@
 //! The time of a run, and the records that came too late for it.
 
-use crate::feed::{Feed, Position};
-use crate::plan::Plan;
+use crate::describe::plan::Plan;
+use crate::read::feed::{Feed, Position};
 use pasc_console::report::count_grouped;
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option, setting};

@@ -2,15 +2,15 @@
 
 use clap::Parser;
 use pasc_host::config::ModeName;
-use pasc_job::feed::{Feed, Reading};
-use pasc_job::job::Job;
-use pasc_job::machine::Subject;
-use pasc_job::options::JobArgs;
-use pasc_job::options::files::FileArgs;
-use pasc_job::plan::Plan;
+use pasc_job::describe::job::Job;
+use pasc_job::describe::options::JobArgs;
+use pasc_job::describe::options::files::FileArgs;
+use pasc_job::describe::plan::Plan;
 use pasc_job::read::Step;
+use pasc_job::read::feed::{Feed, Reading};
 use pasc_job::read::intake;
-use pasc_job::replay::Kept;
+use pasc_job::run::machine::Subject;
+use pasc_job::run::replay::Kept;
 use pasc_traces::{Problem, Whose, jsonl};
 use pasc_vm::{Options, Program};
 use serde::Deserialize;

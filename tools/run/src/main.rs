@@ -4,7 +4,7 @@ use clap::builder::styling::Styles;
 use clap::error::{ContextKind, ContextValue};
 use clap::{Arg, ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use pasc_console::exit::{self, Code, Failed};
-use pasc_job::state::format::is_state;
+use pasc_job::books::state::format::is_state;
 use pasc_run::cli::global::Global;
 use pasc_run::cli::outputs;
 use pasc_run::cli::run::{NoNode, RunArgs, run};
@@ -124,7 +124,7 @@ fn dispatch() -> Result<Code, Failed> {
 
 fn main() {
     pasc_traces::numbers::on_damage(exit::trap);
-    pasc_job::code_check::refuse_damaged_binary();
+    pasc_job::run::code_check::refuse_damaged_binary();
     let code = match dispatch() {
         Ok(code) => code,
         // A flipped bit can make up a failure with any code.

@@ -11,7 +11,7 @@ mod twins;
 
 pub use file::SystemFile;
 
-use crate::shared::Shared;
+use crate::run::shared::Shared;
 use std::collections::VecDeque;
 use std::io::{self, Cursor, Read};
 use std::path::{Path, PathBuf};

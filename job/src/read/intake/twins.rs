@@ -1,7 +1,7 @@
 //! Each side reads a regular file by itself, with its own descriptor and offset, so neither waits for the other.
 
 use super::Source;
-use crate::shared::Shared;
+use crate::run::shared::Shared;
 use crc32fast::Hasher;
 use flate2::CrcReader;
 use std::collections::VecDeque;

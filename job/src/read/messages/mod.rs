@@ -2,7 +2,7 @@
 
 mod malformed;
 
-use crate::read::digest::{Converted, Digester};
+use crate::books::digest::{Converted, Digester};
 use crate::read::records::{Malformed, Scanned, Wanted};
 use malformed::MalformedAs;
 use pasc_traces::convert::{Context, Origin, Typed, missing};

@@ -1,6 +1,6 @@
 //! What a parser remembers of a file that it has read.
 
-use crate::read::digest::Outline;
+use crate::books::digest::Outline;
 use serde::{Deserialize, Serialize};
 
 /// A file that was read to its end.

@@ -10,8 +10,8 @@ mod foreign;
 pub use finished::FinishedFile;
 pub(crate) use finished::Shape;
 
+use crate::books::digest::Digester;
 use crate::read::Records;
-use crate::read::digest::Digester;
 use crate::read::intake::{self, Opener};
 use crate::read::messages::Messages;
 use crate::read::odd_rows::{OddRow, OddRows};

@@ -54,13 +54,13 @@ fn every_damaged_byte_and_every_cut_is_noticed() {
     let desk = Desk::books("damaged");
     let sound = desk.bytes("books.state");
     let path = desk.0.join("books.state");
-    assert!(pasc_job::state::read(&path).is_ok());
+    assert!(pasc_job::books::state::read(&path).is_ok());
     for index in 0..sound.len() {
         let mut flipped = sound.clone();
         flipped[index] ^= 1 << (index % 8);
         for bytes in [&flipped, &sound[..index]] {
             desk.write("books.state", bytes);
-            let failed = pasc_job::state::read(&path).err().unwrap();
+            let failed = pasc_job::books::state::read(&path).err().unwrap();
             assert_has(failed.text.plain(), "the state is damaged");
         }
     }

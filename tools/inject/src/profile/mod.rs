@@ -15,7 +15,7 @@ pub use flame::By;
 use crate::injector::worker::in_mode;
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
-use pasc_job::machine::Subject;
+use pasc_job::run::machine::Subject;
 use pasc_vm::Program;
 use pasc_vm::{Hardened, Plain};
 

@@ -1,7 +1,7 @@
 //! How long each input takes on the machine that ships.
 
 use pasc_console::exit::Failed;
-use pasc_job::machine::{ended, not_started};
+use pasc_job::run::machine::{ended, not_started};
 use pasc_traces::Record;
 use pasc_vm::Program;
 use pasc_vm::process::{Failure, Mode, Options, Process};

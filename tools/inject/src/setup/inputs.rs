@@ -1,9 +1,9 @@
 //! Turns a trace into the inputs of a workload, including the start of the process and the timers that fire.
 
 use super::workload::WorkloadInput;
-use pasc_job::machine::{Process, Subject};
-use pasc_job::plan::Plan;
-use pasc_job::replay::{Halt, Replay};
+use pasc_job::describe::plan::Plan;
+use pasc_job::run::machine::{Process, Subject};
+use pasc_job::run::replay::{Halt, Replay};
 use pasc_traces::{Problem, Record};
 use pasc_vm::Program;
 use pasc_vm::process::{Failure, Options, StartError};

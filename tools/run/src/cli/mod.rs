@@ -8,4 +8,4 @@ pub mod outputs;
 pub mod process;
 pub mod run;
 
-pub use pasc_job::options::{DoubtArgs, PROGRAM, assignment, files, mode, placement};
+pub use pasc_job::describe::options::{DoubtArgs, PROGRAM, assignment, files, mode, placement};

@@ -1,7 +1,7 @@
 //! The options of a process, as a command line gives them.
 
 use pasc_console::report::quoted;
-pub use pasc_job::options::params::{limits, params};
+pub use pasc_job::describe::options::params::{limits, params};
 use pasc_traces::json;
 use pasc_vm::limits::Limits;
 use pasc_vm::process::Options;

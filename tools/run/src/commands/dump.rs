@@ -4,7 +4,7 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::target::Target;
 use pasc_host::guard::Damaged;
-use pasc_job::state;
+use pasc_job::books::state;
 use pasc_traces::dump_line;
 use pasc_traces::json::{self, Style};
 use pasc_traces::spelling::times;

@@ -4,7 +4,7 @@ use crate::folder::canonical;
 use crate::project::may_be_trace;
 use clap::Args;
 use pasc_console::exit::Failed;
-use pasc_job::file::{JobFile, NAME, is_job_name};
+use pasc_job::describe::file::{JobFile, NAME, is_job_name};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

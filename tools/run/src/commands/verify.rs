@@ -27,6 +27,6 @@ pub struct VerifyArgs {
 }
 
 pub fn verify(args: &VerifyArgs) -> Result<Code, Failed> {
-    pasc_job::code_check::start();
+    pasc_job::run::code_check::start();
     crate::checksums::verify(&args.file, args.print)
 }

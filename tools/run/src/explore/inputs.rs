@@ -4,7 +4,7 @@ use super::memory::{Memory, SENDER, Seen, Source, gather};
 use super::search::Scope;
 use super::trial::{Effect, Message, Trial};
 use crate::coverage::own_files;
-use pasc_job::machine::Subject;
+use pasc_job::run::machine::Subject;
 use pasc_traces::random::{Random, Values, is_one_value, one_value};
 use pasc_vm::Value;
 use pasc_vm::frame::MAX_ADDRESS_BYTES;

@@ -6,7 +6,7 @@ use super::shrink::shrink;
 use super::trial::{Effect, Input, Saved, Stop, Trial};
 use crate::trace::generate;
 use pasc_console::exit::{Code, Failed};
-use pasc_job::machine::Subject;
+use pasc_job::run::machine::Subject;
 use pasc_traces::jsonl;
 use pasc_traces::literal;
 use pasc_vm::error::RuntimeError;

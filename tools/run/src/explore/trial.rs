@@ -3,7 +3,7 @@
 use crate::message;
 use pasc_console::exit::Failed;
 use pasc_host::timers::Timers;
-use pasc_job::machine::{Subject, not_started};
+use pasc_job::run::machine::{Subject, not_started};
 use pasc_vm::Value;
 use pasc_vm::error::{ErrorCode, RuntimeError};
 use pasc_vm::extension::observer;

@@ -5,5 +5,5 @@ mod program;
 pub mod sources;
 pub(crate) mod unloaded;
 
-pub use pasc_job::job::own_address;
+pub use pasc_job::describe::job::own_address;
 pub use program::*;

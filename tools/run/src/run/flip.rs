@@ -14,7 +14,7 @@
 use pasc_console::exit::Failed;
 use pasc_console::report::{count, say};
 use pasc_host::config::ModeName;
-use pasc_job::machine::Process;
+use pasc_job::run::machine::Process;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::{Record, Whose};
 use pasc_vm::Program;
@@ -273,5 +273,5 @@ fn instruction(name: &str, further: usize, program: &Program) -> Result<usize, S
 
 /// The index of the process with an address.
 pub fn find_process(addresses: &[&str], address: &str) -> Result<usize, Failed> {
-    pasc_job::job::find_process(addresses, address)
+    pasc_job::describe::job::find_process(addresses, address)
 }

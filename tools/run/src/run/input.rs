@@ -4,7 +4,7 @@ use crate::run::inspect::Selector;
 use crate::snapshots::expected::{Cause, Kind};
 use crate::{message, state};
 use pasc_console::exit::Failed;
-use pasc_job::machine::{Machines, ended};
+use pasc_job::run::machine::{Machines, ended};
 use pasc_job::schedule::Schedule;
 use pasc_traces::json::{self, Style};
 use pasc_traces::literal::{literal, text};

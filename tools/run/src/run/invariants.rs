@@ -4,7 +4,7 @@ use super::input::PresentInput;
 use super::snapshot::Snapshot;
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
-use pasc_job::world::{World, check_invariant, invariants};
+use pasc_job::run::{World, check_invariant, invariants};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_vm::extension::observer;

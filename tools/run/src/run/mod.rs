@@ -21,14 +21,14 @@ pub(crate) use snapshot::Snapshots;
 pub(crate) use watchers::Tools;
 
 use pasc_console::exit::{Code, Failed};
-use pasc_job::plan::Plan;
-use pasc_job::resume::Start;
+use pasc_job::books::resume::Start;
+use pasc_job::describe::plan::Plan;
 use watchers::Watchers;
 
 /// Runs the processes to the end of their inputs, with a plan for each side. The first process can continue from a saved state.
 pub(crate) fn run_watched(plans: &[Plan; 2], start: Start, tools: &Tools) -> Result<Code, Failed> {
     watchers::compare_initial_values(&plans[0], tools.builds)?;
-    pasc_job::world::run(plans, start, &|| {
+    pasc_job::run::run(plans, start, &|| {
         Ok(Box::new(Watchers::new(&plans[0], tools)?))
     })
 }

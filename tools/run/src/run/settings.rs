@@ -1,7 +1,7 @@
 //! What a run shows besides its outputs.
 
 use clap::ValueEnum;
-use pasc_job::plan::Reports;
+use pasc_job::describe::plan::Reports;
 
 pub(crate) fn reports(state: Option<StateForm>, stats: Option<StatsForm>) -> Reports {
     Reports {

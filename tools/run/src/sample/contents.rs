@@ -7,7 +7,7 @@ use super::{declare, names, open};
 use indexmap::IndexMap;
 use pasc_console::exit::Failed;
 use pasc_console::progress::Progress;
-use pasc_job::feed::skippable;
+use pasc_job::read::feed::skippable;
 use pasc_job::read::xml::statement;
 use pasc_job::read::{Found, Records};
 use pasc_traces::Problem;

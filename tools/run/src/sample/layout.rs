@@ -3,9 +3,9 @@
 use super::{names, open};
 use crate::cli::files::FileArgs;
 use pasc_console::exit::Failed;
-use pasc_job::options::files::TextLayout;
-use pasc_job::options::settings::{Setting, Settings};
-use pasc_job::options::values::DELIMITERS;
+use pasc_job::describe::options::files::TextLayout;
+use pasc_job::describe::options::settings::{Setting, Settings};
+use pasc_job::describe::options::values::DELIMITERS;
 use pasc_job::read::Layout;
 use pasc_traces::options::Text;
 use pasc_traces::records::members::{Member, Members, Raw};

@@ -1,7 +1,7 @@
 //! Finds out whether a field holds numbers, of which type, and with which decimal mark and symbol.
 
 use super::values::{Example, Reading, Value, Verdict, WhyText};
-use pasc_job::options::values::MARKS;
+use pasc_job::describe::options::values::MARKS;
 use pasc_traces::spelling::numbers::{
     CURRENCIES, Mark, Number, has_decimal_comma, is_side, unit_of,
 };

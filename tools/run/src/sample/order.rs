@@ -1,6 +1,6 @@
 //! Finds out whether the times of a field rise or fall from record to record.
 
-use pasc_job::options::files::Order;
+use pasc_job::describe::options::files::Order;
 use pasc_traces::spelling::times;
 
 #[derive(Clone, Copy, Default)]

@@ -1,7 +1,7 @@
 //! Finds out what identifies the records of a sample: a column of ids, or nothing at all.
 
 use crate::cli::files::FileArgs;
-use pasc_job::options::files::Overlap;
+use pasc_job::describe::options::files::Overlap;
 use pasc_job::read::Found;
 use pasc_traces::spelling::names::folded;
 use std::collections::HashSet;

@@ -4,7 +4,7 @@ use super::declare::{Declarations, Leaf};
 use super::order::Trend;
 use super::values::Verdict;
 use crate::cli::files::FileArgs;
-use pasc_job::options::files::Order;
+use pasc_job::describe::options::files::Order;
 use pasc_traces::spelling::names::alike;
 use std::collections::BTreeMap;
 

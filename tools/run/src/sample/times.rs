@@ -2,7 +2,7 @@
 
 use super::order::Steps;
 use super::values::{Example, Reading, Value, Verdict};
-use pasc_job::options::values::ORDERS;
+use pasc_job::describe::options::values::ORDERS;
 use pasc_traces::spelling::formats::DateFormat;
 use pasc_traces::spelling::times::{self, DateOrder};
 use pasc_traces::spelling::{Spelling, Unreadable};

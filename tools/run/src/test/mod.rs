@@ -98,7 +98,7 @@ pub fn message(
 ) -> Result<Vec<u8>, String> {
     let own = &options.own_address;
     let process =
-        pasc_job::machine::Process::start(ModeName::Plain, Whose { program, own }, options);
+        pasc_job::run::machine::Process::start(ModeName::Plain, Whose { program, own }, options);
     let mut process = process.map_err(|error| error.to_string())?;
     let made = process.vm.probe(probe);
     runner::readdressed(made.map_err(|error| error.to_string())?.1.bytes(), ends, 1)

@@ -2,7 +2,7 @@
 
 use super::runner::{Runner, Stepped};
 use pasc_console::exit::Code;
-use pasc_job::machine::MAX_CONSEQUENCES;
+use pasc_job::run::machine::MAX_CONSEQUENCES;
 use pasc_lang::testing::{Action, Expected, Operand, Step};
 use pasc_vm::frame::Frame;
 use pasc_vm::program::MessageId;

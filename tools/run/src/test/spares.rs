@@ -4,7 +4,7 @@
 use crate::compare::Budgeted;
 use pasc_host::any_mode::AnyMode;
 use pasc_host::config::ModeName;
-use pasc_job::machine::Process;
+use pasc_job::run::machine::Process;
 use pasc_traces::Whose;
 use pasc_vm::process::{Options, StartError};
 

@@ -284,7 +284,7 @@ fn take_files() -> io::Result<BTreeMap<String, Vec<u8>>> {
 fn content(path: &std::path::Path) -> Vec<u8> {
     let bytes = fs::read(path).unwrap_or_default();
     let name = path.file_stem().unwrap_or_default().to_string_lossy();
-    match pasc_job::state::history::is_sound(&mut &bytes[..], &name) {
+    match pasc_job::books::history::is_sound(&mut &bytes[..], &name) {
         Ok(true) => b"a sound copy".to_vec(),
         _ => bytes,
     }

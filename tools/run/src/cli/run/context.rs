@@ -10,10 +10,10 @@ use crate::run::{Snapshots, Tools, When, run_watched};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record, say};
 use pasc_console::review::Review;
-use pasc_job::machine::Subject;
-use pasc_job::plan::Delivery;
+use pasc_job::books::resume::Start;
+use pasc_job::describe::plan::Delivery;
 use pasc_job::read::intake::command::is_command;
-use pasc_job::resume::Start;
+use pasc_job::run::machine::Subject;
 use pasc_traces::doubt::Cause;
 use pasc_vm::extension::observer;
 use pasc_vm::natives::Native;
@@ -130,7 +130,7 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
         for doubt in doubts.filter(|doubt| doubt.cause == Cause::OutdatedResult) {
             say(format!("note: {}", doubt.text.plain()));
         }
-        pasc_job::world::note_success();
+        pasc_job::run::note_success();
         return Ok(Code::Done);
     }
     let subjects = &plans[0].subjects;

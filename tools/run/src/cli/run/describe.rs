@@ -6,12 +6,12 @@ use crate::run::{StateForm, StatsForm};
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
 use pasc_host::sides::has_room_for_second_core;
-use pasc_job::file::{self, Changes, JobFile, with_settings_of_job};
-use pasc_job::job::Job;
-use pasc_job::options::printing::Format;
-use pasc_job::options::settings::Settings;
-use pasc_job::plan::{Delivery, Plan};
-use pasc_job::state::Places;
+use pasc_job::books::state::Places;
+use pasc_job::describe::file::{self, Changes, JobFile, with_settings_of_job};
+use pasc_job::describe::job::Job;
+use pasc_job::describe::options::printing::Format;
+use pasc_job::describe::options::settings::Settings;
+use pasc_job::describe::plan::{Delivery, Plan};
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
 

@@ -30,11 +30,11 @@ use pasc_console::review::Review;
 use pasc_host::cores::NoSecondCore;
 use pasc_host::guard::Damaged;
 use pasc_host::sides::{twice, use_two_cores_for_sides};
-use pasc_job::code_check;
-use pasc_job::machine::Subject;
-use pasc_job::options::{FAULTS, JobArgs, assignment};
-use pasc_job::plan::Delivery;
+use pasc_job::describe::options::{FAULTS, JobArgs, assignment};
+use pasc_job::describe::plan::Delivery;
 use pasc_job::read::intake::command;
+use pasc_job::run::code_check;
+use pasc_job::run::machine::Subject;
 use pasc_vm::record::contents::Contents;
 use recount::RecountArgs;
 use std::collections::BTreeSet;
@@ -268,7 +268,7 @@ fn run_both(
     } else if request.delivery() == Delivery::Print && request.writes_files() {
         say("note: this was a dry run, which wrote no file");
     }
-    pasc_job::world::confirm_success(ended).map_err(|failed| recorded::explain(failed, request))
+    pasc_job::run::confirm_success(ended).map_err(|failed| recorded::explain(failed, request))
 }
 
 /// The two sides list the folders in turn, so a file that arrives in between makes them disagree. In that case, both list them again.

@@ -4,7 +4,7 @@ use pasc_console::draft::{Draft, create_folder_of};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::errors_of;
 use pasc_console::sum::Sum;
-use pasc_job::world::summary::{self, Remark, Summary};
+use pasc_job::run::summary::{self, Remark, Summary};
 use pasc_traces::bounded::read_text;
 use serde::{Deserialize, Serialize};
 use std::io::{ErrorKind, Write};

@@ -9,9 +9,9 @@ use crate::upgrade::Findings;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
-use pasc_job::plan::{Delivery, Plan};
-use pasc_job::resume::Start;
-use pasc_job::state::Carried;
+use pasc_job::books::resume::Start;
+use pasc_job::books::state::Carried;
+use pasc_job::describe::plan::{Delivery, Plan};
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_vm::Program;
 use std::hash::{BuildHasher, RandomState};
@@ -98,8 +98,11 @@ pub(super) fn resume(
         Ok::<_, Failed>(both[side].state_places())
     })?;
     if let [Some(first), Some(second)] = places {
-        let start =
-            pasc_job::resume::open(both.map(|request| &request.job), [first, second], plans)?;
+        let start = pasc_job::books::resume::open(
+            both.map(|request| &request.job),
+            [first, second],
+            plans,
+        )?;
         plans
             .iter_mut()
             .for_each(|plan| doubt_upgrade(&start, plan));

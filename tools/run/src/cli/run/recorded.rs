@@ -7,11 +7,11 @@ use crate::snapshots::expected::{FORMAT, Header, Source};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::file_kind::FileKind;
 use pasc_console::report::quoted;
-use pasc_job::file::{self, JobFile};
-use pasc_job::job::Job;
-use pasc_job::options::files::FileArgs;
-use pasc_job::options::settings::Settings;
-use pasc_job::options::{JobArgs, RecordedArgs, words};
+use pasc_job::describe::file::{self, JobFile};
+use pasc_job::describe::job::Job;
+use pasc_job::describe::options::files::FileArgs;
+use pasc_job::describe::options::settings::Settings;
+use pasc_job::describe::options::{JobArgs, RecordedArgs, words};
 use pasc_traces::jsonl::is_trace;
 use std::path::{Path, PathBuf};
 

@@ -12,9 +12,9 @@ use pasc_console::output::Standard;
 use pasc_console::report::{coloured, say};
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
-use pasc_job::books::{self, Changes, Extent, Hooks, Wishes};
-use pasc_job::plan::Delivery;
-use pasc_job::state::Places;
+use pasc_job::books::commands::{self, Changes, Extent, Hooks, Wishes};
+use pasc_job::books::state::Places;
+use pasc_job::describe::plan::Delivery;
 use std::ops::RangeInclusive;
 
 const HEADING: &str = "Recount options";
@@ -76,7 +76,7 @@ pub(super) fn with_history(both: [&Request; 2], mut context: Context) -> Result<
         context.is_sequel = true;
     } else if request.args.new_history && is_real {
         places.iter_mut().for_each(|it| it.starts_history = true);
-        books::start_history(&places)?;
+        commands::start_history(&places)?;
         places.iter_mut().for_each(|it| it.starts_history = false);
         context.is_sequel = true;
     }
@@ -86,7 +86,7 @@ pub(super) fn with_history(both: [&Request; 2], mut context: Context) -> Result<
         && code == Code::Done
     {
         places.iter_mut().for_each(|it| it.starts_empty = false);
-        books::forget_older(&places, [first, second]).map_err(|mut failed| {
+        commands::forget_older(&places, [first, second]).map_err(|mut failed| {
             failed.text += "\n   = the run itself has succeeded, but `keep-history` could not forget the old runs";
             failed
         })?;
@@ -104,7 +104,7 @@ fn recount(both: [&Request; 2], places: &[Places; 2]) -> Result<(), Failed> {
         doubt_upgrade: &plan::doubt_upgrade,
         show: &show,
     };
-    books::recount(
+    commands::recount(
         (both.map(|it| &it.job), plans),
         places,
         wishes.each_ref(),

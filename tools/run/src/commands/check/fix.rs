@@ -5,7 +5,7 @@ use crate::project::is_part;
 use pasc_console::exit::Failed;
 use pasc_console::report::{count, say};
 use pasc_console::target::replace_file;
-use pasc_job::file::{JobFile, is_job_name};
+use pasc_job::describe::file::{JobFile, is_job_name};
 use pasc_lang::{Confirmed, SourceFile};
 use pasc_traces::bounded::Bounded;
 use std::path::{Path, PathBuf};

@@ -15,7 +15,7 @@ use clap::Args;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::output::Standard;
 use pasc_console::report::{count, say};
-use pasc_job::file::{JobFile, is_job_name};
+use pasc_job::describe::file::{JobFile, is_job_name};
 use pasc_lang::{MAX_DIAGNOSTICS, Scope, SourceFile};
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -9,10 +9,11 @@ use clap::{Args, Subcommand};
 use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::output::Standard;
 use pasc_host::guard::Damaged;
-use pasc_job::books::{self, Books};
-use pasc_job::state::Places;
-use pasc_job::world::{confirm_success, note_success};
-use pasc_job::{code_check, file};
+use pasc_job::books::commands::{self, Books};
+use pasc_job::books::state::Places;
+use pasc_job::describe::file;
+use pasc_job::run::code_check;
+use pasc_job::run::{confirm_success, note_success};
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -94,16 +95,16 @@ pub fn history(args: &HistoryArgs, again: &HistoryArgs) -> Result<Code, Failed> 
             show::show(&Books::read(&places)?, [first, second])
         }
         (Some(Action::Verify { digest }), Some(Action::Verify { digest: other })) => print_both(
-            &books::verify(&places, [digest.as_deref(), other.as_deref()])?,
+            &commands::verify(&places, [digest.as_deref(), other.as_deref()])?,
         ),
         (Some(Action::Undo { run }), Some(Action::Undo { run: other })) => {
-            books::undo(&places, [*run, *other])
+            commands::undo(&places, [*run, *other])
         }
         (Some(Action::Rebuild { entry }), Some(Action::Rebuild { entry: other })) => {
-            books::rebuild(&places, [*entry, *other])
+            commands::rebuild(&places, [*entry, *other])
         }
         (Some(Action::Forget { run }), Some(Action::Forget { run: other })) => {
-            books::forget(&places, [*run, *other])
+            commands::forget(&places, [*run, *other])
         }
         _ => Err(Damaged("an argument").into()),
     };

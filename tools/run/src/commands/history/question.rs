@@ -7,11 +7,11 @@ use crate::run::{Question, Selector, Snapshots, Tools, When, run_watched};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_console::review::Review;
-use pasc_job::books::{self, Books};
-use pasc_job::plan::Plan;
-use pasc_job::resume::Start;
-use pasc_job::state::history::{Run, Timeline};
-use pasc_job::world::note_success;
+use pasc_job::books::commands::{self, Books};
+use pasc_job::books::history::{Run, Timeline};
+use pasc_job::books::resume::Start;
+use pasc_job::describe::plan::Plan;
+use pasc_job::run::note_success;
 use pasc_vm::Program;
 use pasc_vm::extension::observer;
 use std::path::Path;
@@ -52,7 +52,7 @@ pub(super) fn ask(
         answers: 0,
         refusal: None,
     };
-    books::ask(books, timelines, &mut inquiry)?;
+    commands::ask(books, timelines, &mut inquiry)?;
     if inquiry.answers == 0 {
         let kept = timelines[0].kept();
         let unknown = || {
@@ -79,7 +79,7 @@ impl Inquiry {
     }
 }
 
-impl books::Question for Inquiry {
+impl commands::Question for Inquiry {
     fn is_about(&self, run: &Run) -> bool {
         match (&self.question, self.run) {
             (_, Some(only)) => run.number == only,

@@ -5,9 +5,9 @@ use crate::cli::inspect::InspectArgs;
 use clap::Args;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::{aligned, count_grouped, grouped, printable, quoted, say};
-use pasc_job::books::{self, Books};
-use pasc_job::state::history::{Action, History, Run, Timeline};
-use pasc_job::world::note_success;
+use pasc_job::books::commands::{self, Books};
+use pasc_job::books::history::{Action, History, Run, Timeline};
+use pasc_job::run::note_success;
 use pasc_traces::shown;
 use std::path::{Path, PathBuf};
 
@@ -93,7 +93,7 @@ pub(super) fn show(books: &Books, both: [&ShowArgs; 2]) -> Result<(), Failed> {
         return question::ask(books, &timelines, &args.inspect, Some(args.run));
     }
     if let [Some(first), Some(second)] = both.map(|it| it.to.as_deref()) {
-        let paths = books::export(books, &timelines, index, [first, second])?;
+        let paths = commands::export(books, &timelines, index, [first, second])?;
         say(format!(
             "wrote {}",
             Vec::from_iter(paths.iter().map(|path| path.display().to_string())).join(", ")

@@ -1,7 +1,7 @@
 //! The settings of a new job's input, each with a comment on what it does.
 
-use pasc_job::file::keys;
-use pasc_job::options::settings::Setting;
+use pasc_job::describe::file::keys;
+use pasc_job::describe::options::settings::Setting;
 
 /// By the start of the line.
 const COMMENTS: [(&str, &str); 20] = [

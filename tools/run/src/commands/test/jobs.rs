@@ -4,7 +4,7 @@ use super::traces::Trace;
 use crate::cli::run::expected_of;
 use pasc_console::exit::Failed;
 use pasc_console::links::resolved;
-use pasc_job::file::{Changes, JobFile};
+use pasc_job::describe::file::{Changes, JobFile};
 use std::path::{Path, PathBuf};
 
 /// The jobs among these files, and a failing test for each file that cannot be read.

@@ -12,7 +12,7 @@ use crate::folder::canonical;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{count, quoted, say};
 use pasc_console::review::Review;
-use pasc_job::file::{JobFile, is_job_name};
+use pasc_job::describe::file::{JobFile, is_job_name};
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 use std::path::Path;

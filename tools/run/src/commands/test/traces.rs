@@ -150,7 +150,8 @@ pub(super) fn named(path: &Path) -> Result<Vec<Trace>, Failed> {
         .into_iter()
         .partition(|trace| is_named(&trace.file) || is_named(&trace.expected));
     others.retain(|trace| {
-        pasc_job::file::is_job_name(&trace.file) || trace.inputs.iter().any(|file| is_named(file))
+        pasc_job::describe::file::is_job_name(&trace.file)
+            || trace.inputs.iter().any(|file| is_named(file))
     });
     if let Some(traces) = [own, others].into_iter().find(|traces| !traces.is_empty()) {
         return Ok(traces);
@@ -190,7 +191,7 @@ fn project_of(trace: &Path) -> Result<PathBuf, Failed> {
     let mut folders = std::iter::successors(Some(folder_of(trace).to_owned()), above)
         .take(trace.components().count() + MAX_LEVELS);
     let has_program = |folder: &PathBuf| {
-        folder.join(pasc_job::file::NAME).is_file()
+        folder.join(pasc_job::describe::file::NAME).is_file()
             || !project::sources(folder).is_empty()
                 && Found::below(folder).is_ok_and(|found| {
                     listing::programs_of(&found)

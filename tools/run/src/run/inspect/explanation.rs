@@ -5,7 +5,7 @@ use crate::run::input::PresentInput;
 use crate::{debug, message, state};
 use pasc_console::exit::Failed;
 use pasc_host::timers::Timers;
-use pasc_job::machine::{Process, ended};
+use pasc_job::run::machine::{Process, ended};
 use pasc_job::schedule::Schedule;
 use pasc_traces::literal::{error_text, literal, text};
 use pasc_traces::spelling::times;

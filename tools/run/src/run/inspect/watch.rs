@@ -8,7 +8,7 @@ use super::path;
 use crate::load::WATCH;
 use crate::state::{self, Change, TIMER};
 use pasc_console::exit::Failed;
-use pasc_job::machine::{Process, ended};
+use pasc_job::run::machine::{Process, ended};
 use pasc_traces::brief;
 use pasc_traces::literal::{literal, readable};
 use pasc_vm::extension::observer::{self, Shown};

@@ -1,0 +1,139 @@
+//! Deletes the copies of old runs. The state after them becomes the start of the history.
+
+use super::Books;
+use super::replayer::Replayer;
+use crate::books::history::copies::Origin;
+use crate::books::history::{Action, DAMAGED, History, Start, Timeline, runs_text, time_text};
+use crate::books::state::Places;
+use crate::books::state::saved::Saved;
+use crate::run::note_success;
+use pasc_console::exit::{Failed, twice_with_files};
+use pasc_console::report::{count, say};
+use pasc_host::sides::twice;
+use std::sync::Arc;
+use std::time::{Duration, SystemTime};
+
+/// Forgets the runs before this one.
+pub fn forget(places: &[Places; 2], before: [u64; 2]) -> Result<(), Failed> {
+    let books = Books::lock(places)?;
+    books.require_entry()?;
+    let timelines = books.timelines([None; 2])?;
+    let [has_work, _] = twice(DAMAGED.0, |side| {
+        let (timeline, before) = (&timelines[side], before[side]);
+        let next = timeline.last() + 1;
+        if before > next {
+            return Err(Failed::usage(format!(
+                "there is no run {before}; to forget all runs, name the next one, which is {next}"
+            )));
+        }
+        let has_leftovers = timeline.start.previous_state.is_some()
+            || before == next && !timeline.replaced.is_empty();
+        Ok(before > timeline.first() || before == timeline.first() && has_leftovers)
+    })?;
+    if has_work {
+        move_start(books, &timelines, before)?;
+    } else {
+        drop(books);
+    }
+    let deleted = sweep(places)?;
+    say(format!("deleted {}", count(deleted, "file")));
+    note_success();
+    Ok(())
+}
+
+/// Acts on `keep-history`.
+pub fn forget_older(places: &[Places; 2], keeps: [Duration; 2]) -> Result<(), Failed> {
+    let books = Books::lock(places)?;
+    let timelines = books.timelines([None; 2])?;
+    let before = [0, 1].map(|side| {
+        let oldest = SystemTime::now()
+            .checked_sub(keeps[side])
+            .map(time_text)
+            .unwrap_or_default();
+        let timeline = &timelines[side];
+        timeline.first()
+            + timeline
+                .runs
+                .iter()
+                .take_while(|run| run.time <= oldest)
+                .count() as u64
+    });
+    // A second can end between the sides' looks at the clock.
+    let before = before[0].min(before[1]);
+    if timelines.iter().any(|timeline| before <= timeline.first()) {
+        return Ok(());
+    }
+    move_start(books, &timelines, [before; 2])?;
+    sweep(places).map(drop)
+}
+
+fn move_start(mut books: Books, timelines: &[Timeline; 2], before: [u64; 2]) -> Result<(), Failed> {
+    let forgotten = (before[0] - timelines[0].first()) as usize;
+    // To forget all runs takes no replay, so it also works if a copy is lost.
+    let mut start = if forgotten == timelines[0].runs.len() {
+        books.present.duplicate()
+    } else {
+        let mut replayer = Replayer::at_start(&books.histories, timelines)?;
+        replayer.reproduce_all(timelines, 0..forgotten)?;
+        replayer.saved
+    };
+    if start.headers[1].runs + 1 != before[1] {
+        return Err(DAMAGED.into());
+    }
+    let states = keep_state(&mut books.histories, &mut start)?;
+    drop(start);
+    let entries = books.entries(Action::Forget, |side, entry| {
+        let runs = before[side] - 1;
+        entry.summary = format!("forgets the runs before {}", before[side]);
+        entry.start = Some(Start {
+            runs,
+            state: Some(states[side].clone()),
+            previous_state: None,
+        });
+    })?;
+    let folder = books.history().folder.display();
+    let report = format!(
+        "{folder} now keeps {}",
+        runs_text(before[0], timelines[0].last())
+    );
+    let present = std::mem::take(&mut books.present);
+    books.commit(entries, present, &[], &report)
+}
+
+/// Makes a state pending for a copy, and returns each side's digest of it.
+fn keep_state(histories: &mut [History; 2], state: &mut Saved) -> Result<[String; 2], Failed> {
+    state.complete();
+    let mut bytes = Vec::new();
+    state.write(&mut bytes).map_err(Failed::io)?;
+    let bytes = Arc::<[u8]>::from(bytes);
+    let digests = twice_with_files(DAMAGED.0, |side| {
+        Ok(histories[side]
+            .copies
+            .add(Origin::bytes("the new start", bytes.clone()))?
+            .sha256)
+    })?;
+    // This comes last, so that it covers the bytes that the digests stand for.
+    if !state.is_in(&mut &*bytes).map_err(Failed::io)? {
+        return Err(DAMAGED.into());
+    }
+    Ok(digests)
+}
+
+/// Deletes the copies that no kept run needs, and returns their number. It takes the lock again, because a commit gives that up.
+fn sweep(places: &[Places; 2]) -> Result<usize, Failed> {
+    let books = Books::lock(places)?;
+    let timelines = books.timelines([None; 2])?;
+    let [first, second] = twice_with_files(DAMAGED.0, |side| {
+        let (copies, needed) = (&books.histories[side].copies, timelines[side].copies());
+        let mut all = copies.all()?;
+        all.retain(|(sha256, path)| !needed.contains(sha256) || *path != copies.path(sha256));
+        Ok(Vec::from_iter(all.into_iter().map(|(_, path)| path)))
+    })?;
+    for path in &first {
+        std::fs::remove_file(path).map_err(|error| Failed::write(path.display(), &error))?;
+    }
+    if second.iter().any(|path| path.exists()) {
+        return Err(DAMAGED.into());
+    }
+    Ok(first.len())
+}
