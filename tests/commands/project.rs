@@ -114,7 +114,11 @@ fn completions_know_every_subcommand_in_every_shell() {
             assert!(ran.out.contains(&name), "{shell} does not know {name}");
         }
     }
-    // What bash thinks of it.
+}
+
+#[test]
+#[ignore = "second tier: needs bash"]
+fn bash_completes_a_subcommand() {
     let script = pasc(&["completions", "bash"]).out;
     let ask = "COMP_WORDS=(pasc ch); COMP_CWORD=1; _pasc pasc ch pasc; echo \"${COMPREPLY[*]}\"";
     let bash = Command::new("bash")

@@ -93,30 +93,41 @@ fn a_damaged_or_repeated_record_fails_a_run_that_adds_inputs() {
     );
 }
 
-#[test]
-fn a_run_that_reads_a_failed_one_fails_too() {
-    let desk = Desk::new("job_pipeline", FEES);
+const COPY: &str = "$PASC run copy.pasc --trace rows.csv --as Pay --output";
+const SUM: &str = "$PASC run main.pasc --trace - --skip-malformed";
+
+fn assert_failure_travels(desk: &Desk, pipeline: &str) {
     desk.write(
         "copy.pasc",
         "message Pay { cents: int }\non Pay(m) { reply m }\n",
     );
-    let copy = "$PASC run copy.pasc --trace rows.csv --as Pay --output";
-    let sum = "$PASC run main.pasc --trace - --skip-malformed";
+    desk.write("rows.csv", "who,cents\nann,1\nbob,2\n");
+    assert_has(&desk.shell(pipeline).out, "\"total\": 3}");
+    desk.write("rows.csv", "who,cents\nann,1\nbob,x\n");
+    let ran = desk.shell(pipeline);
+    assert_eq!((ran.code, &*ran.out), (5, ""), "{pipeline}");
+    assert_has(&ran.err, "the run of pasc that wrote it has failed");
+}
+
+#[test]
+#[ignore = "second tier: needs gzip"]
+fn a_run_that_reads_a_failed_one_through_gzip_fails_too() {
+    let desk = Desk::new("job_gzip_pipeline", FEES);
+    assert_failure_travels(&desk, &format!("{COPY} csv | gzip | {SUM} --as Pay"));
+}
+
+#[test]
+fn a_run_that_reads_a_failed_one_fails_too() {
+    let desk = Desk::new("job_pipeline", FEES);
     for pipeline in [
-        format!("{copy} bodies | {sum} --as Pay"),
-        format!("{copy} csv | gzip | {sum} --as Pay"),
-        format!("{copy} csv >saved; {sum} --as Pay <saved"),
-        format!("$PASC trace convert main.pasc rows.csv - --as Pay | {sum}"),
+        format!("{COPY} bodies | {SUM} --as Pay"),
+        format!("{COPY} csv >saved; {SUM} --as Pay <saved"),
+        format!("$PASC trace convert main.pasc rows.csv - --as Pay | {SUM}"),
     ] {
-        desk.write("rows.csv", "who,cents\nann,1\nbob,2\n");
-        assert_has(&desk.shell(&pipeline).out, "\"total\": 3}");
-        desk.write("rows.csv", "who,cents\nann,1\nbob,x\n");
-        let ran = desk.shell(&pipeline);
-        assert_eq!((ran.code, &*ran.out), (5, ""), "{pipeline}");
-        assert_has(&ran.err, "the run of pasc that wrote it has failed");
+        assert_failure_travels(&desk, &pipeline);
     }
     let unread = desk.shell(&format!(
-        "$PASC trace convert missing.pasc rows.csv - | {sum}"
+        "$PASC trace convert missing.pasc rows.csv - | {SUM}"
     ));
     assert_eq!(unread.code, 5);
 }
@@ -224,6 +235,7 @@ fn new_files_are_no_more_readable_than_the_inputs() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "second tier: needs access lists and a second user"]
 fn a_replaced_result_keeps_its_access_list() {
     use rustix::fs::{XattrFlags, getxattr, setxattr};
     const NAME: &str = "system.posix_acl_access";
@@ -373,6 +385,7 @@ fn a_job_reads_a_locked_file_only_through_the_descriptor_with_the_lock() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "second tier: needs bash and gzip"]
 fn a_binary_that_has_changed_since_its_first_start_or_its_packaging_is_refused() {
     let desk = Desk::new("job_binary", "");
     let image = fs::read(executable()).unwrap();

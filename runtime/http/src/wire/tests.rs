@@ -277,6 +277,7 @@ fn no_flip_in_a_response_reaches_the_client() {
 
 #[test]
 #[cfg(target_os = "linux")]
+#[ignore = "second tier: writes to read-only memory through /proc"]
 fn a_flip_in_the_name_of_a_parsed_header_is_noticed() {
     use std::os::unix::fs::FileExt;
     let memory = std::fs::File::options()

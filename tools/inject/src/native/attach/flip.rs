@@ -172,6 +172,7 @@ mod tests {
     use std::process::Command;
 
     #[test]
+    #[ignore = "second tier: needs ptrace"]
     fn a_thread_that_exits_after_it_was_chosen_is_a_miss() {
         let mut busy = Command::new("sh");
         let mut child = busy
@@ -191,6 +192,7 @@ mod tests {
     }
 
     #[test]
+    #[ignore = "second tier: needs ptrace"]
     fn a_process_that_may_not_be_traced_is_an_error() {
         // No process may trace itself.
         let flipped = flip_register(std::process::id().cast_signed(), &mut |_| 0);
