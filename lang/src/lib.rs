@@ -30,7 +30,6 @@ mod check;
 mod codegen;
 mod diagnostics;
 pub mod editor;
-mod fix;
 mod flow;
 mod folder;
 mod format;
@@ -48,7 +47,6 @@ mod typing;
 pub use diagnostics::{
     Diagnostic, Label, MAX_DIAGNOSTICS, MAX_LINE_WIDTH, Severity, codes, render, render_coloured,
 };
-pub use fix::{Confirmed, Fixed, fix};
 pub use folder::{Scope, check_scoped};
 pub use format::{Unformatted, format};
 pub use resolve::{MAX_DECLARATIONS, MAX_FIELDS, MAX_MODULES, used_files};

@@ -241,14 +241,6 @@ impl Span {
         Span { start, ..self }
     }
 
-    /// The empty span at its start.
-    pub(crate) fn before(self) -> Span {
-        Span {
-            end: self.start,
-            ..self
-        }
-    }
-
     /// The empty span at its end.
     pub(crate) fn after(self) -> Span {
         Span {

@@ -8,7 +8,6 @@ mod expected;
 mod explain;
 mod explore;
 mod files;
-mod fix;
 mod fmt;
 mod folders;
 mod jobs;

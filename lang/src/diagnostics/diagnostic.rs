@@ -32,6 +32,8 @@ pub struct Diagnostic {
     /// The edit that follows the hint. It is boxed to keep a `Result` with a diagnostic small.
     pub(crate) edit: Option<Box<Edit>>,
     pub(crate) cause: Cause,
+    /// If not, the hint of a likely mistake names the comment that confirms it.
+    pub(crate) has_own_form: bool,
 }
 
 impl Diagnostic {
@@ -45,6 +47,7 @@ impl Diagnostic {
             hint: None,
             edit: None,
             cause: Cause::Other,
+            has_own_form: false,
         }
     }
 
@@ -88,10 +91,10 @@ impl Diagnostic {
         }
     }
 
-    /// Sets the [`Edit::Confirm`], if there is one. Call it after setting the hint.
+    /// Marks a likely mistake whose hint or page shows a form that confirms it, such as `.copy()`.
     #[must_use]
-    pub(crate) fn confirmed_by(mut self, edit: impl Into<Option<Edit>>) -> Self {
-        self.edit = edit.into().map(Box::new);
+    pub(crate) fn with_own_form(mut self) -> Self {
+        self.has_own_form = true;
         self
     }
 

@@ -1,35 +1,12 @@
 //! Edits that mend a mistake. The code that finds the mistake makes the edit, and only if it cannot change what the author meant.
 
-use crate::source::{SourceFile, Span};
+use crate::source::Span;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Edit {
     Replace(Span, String),
     /// Adds `use std.name` to the file that has the mistake.
     Import(String),
-    /// Says that the code is meant as it stands, so it keeps a mistake instead of mending it. Only `pasc check --fix` applies it.
-    Confirm(Vec<(Span, String)>),
-}
-
-impl Edit {
-    /// Confirms the value at `span` by calling a method such as `.copy()` on it.
-    pub(crate) fn calling(method: &str, span: Span, source: &SourceFile) -> Edit {
-        let mut depth = 0;
-        let is_one_operand = source.slice(span).chars().all(|character| {
-            depth += i32::from("([".contains(character));
-            let fits = depth > 0 || character.is_ascii_alphanumeric() || "_.".contains(character);
-            depth -= i32::from(")]".contains(character));
-            fits
-        });
-        Edit::Confirm(if is_one_operand {
-            vec![(span.after(), method.to_owned())]
-        } else {
-            vec![
-                (span.before(), "(".to_owned()),
-                (span.after(), format!("){method}")),
-            ]
-        })
-    }
 }
 
 /// A hint, and the edit that follows it if there is exactly one.

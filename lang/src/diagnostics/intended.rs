@@ -1,17 +1,12 @@
 //! The comment `// intended: E0513`, which says that a likely mistake on its line is none.
 
-use super::{Diagnostic, Edit};
+use super::Diagnostic;
 use crate::source::{SourceFile, Span};
 
 const START: &str = "// intended:";
 
-/// The comment that confirms a diagnostic.
-pub(crate) fn comment(diagnostic: &Diagnostic) -> String {
-    format!("{START} {}", diagnostic.code.number)
-}
-
 /// From the start of a diagnostic to the end of its line.
-pub(crate) fn rest_of_line(diagnostic: &Diagnostic, source: &SourceFile) -> Span {
+fn rest_of_line(diagnostic: &Diagnostic, source: &SourceFile) -> Span {
     let (file, span) = source.find(diagnostic.span);
     let rest = file.text.get(span.start as usize..).unwrap_or("");
     let length = rest.lines().next().unwrap_or("").trim_end().len();
@@ -27,12 +22,12 @@ pub(crate) fn is_intended(diagnostic: &Diagnostic, source: &SourceFile) -> bool 
 
 /// Ends the hint with the comment, unless the hint has a more specific way to confirm the code.
 pub(crate) fn mention(diagnostic: &mut Diagnostic) {
-    if matches!(diagnostic.edit.as_deref(), Some(Edit::Confirm(_))) {
+    if diagnostic.has_own_form {
         return;
     }
     let way = format!(
-        "if you mean it, end the line with `{}`",
-        comment(diagnostic)
+        "if you mean it, end the line with `{START} {}`",
+        diagnostic.code.number
     );
     diagnostic.hint = Some(match diagnostic.hint.take() {
         Some(hint) => format!("{hint}; {way}"),

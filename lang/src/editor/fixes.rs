@@ -21,7 +21,7 @@ pub fn fixes(program: &SourceFile, all: &[Diagnostic], diagnostic: &Diagnostic) 
             text: text.clone(),
         },
         Some(Edit::Import(module)) => import(program, diagnostic.span, module),
-        Some(Edit::Confirm(_)) | None => return Vec::new(),
+        None => return Vec::new(),
     };
     if !mends(&apply(program, &fix), &fix, all, diagnostic) {
         return Vec::new();

@@ -3,7 +3,7 @@
 //! A call may drop its result if it has an effect.
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::typed::annotated::{AnnotatedBody, Dropped, Note};
 use crate::typed::behaviour::Actions;
 use crate::typed::walk;
@@ -57,10 +57,9 @@ fn check_value(context: &mut Context<'_>, dropped: &Dropped, functions: &[Functi
             "assign it, or ignore it with `let _ = …`",
         )
     };
-    let edit = Edit::Confirm(vec![(span.before(), "let _ = ".to_owned())]);
     context.report(
         Diagnostic::new(&codes::DROPPED_VALUE, *span, message)
             .hint(hint)
-            .confirmed_by(edit),
+            .with_own_form(),
     );
 }

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::typed::annotated::{AnnotatedBody, Code, Note};
 use crate::typed::constant::{constant_int, date_exists};
@@ -44,11 +44,10 @@ fn check_literal(context: &mut Context<'_>, fields: &[Expr], span: Span) {
 }
 
 fn report_literal(context: &mut Context<'_>, span: Span, message: &str, hint: &str) {
-    let edit = Edit::Confirm(vec![(span.after(), ".unchecked()".to_owned())]);
     context.report(
         Diagnostic::new(&codes::INVALID_DATE, span, message)
             .hint(hint)
-            .confirmed_by(edit),
+            .with_own_form(),
     );
 }
 

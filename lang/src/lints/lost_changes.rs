@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::Context;
 use super::origin::{Name, Origin, Variable, variables};
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::flow::changes::overlap;
 use crate::flow::{ChangeKind, Event, Flow, Graph, Path, Step, Target};
 use crate::resolve::{DECIMAL, PRELUDE};
@@ -275,7 +275,7 @@ fn report_lost(
             Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
                 .label(target.span, "nothing reads this change")
                 .hint(hint)
-                .confirmed_by(Edit::calling(".copy()", variable.value, context.source)),
+                .with_own_form(),
         );
     }
 }

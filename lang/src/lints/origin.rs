@@ -21,8 +21,6 @@ pub(super) struct Variable {
     pub(super) name: Option<Name>,
     /// The `var` names from patterns for parts of a hidden variable, by the places where they are used.
     pub(super) parts: BTreeMap<Span, Name>,
-    /// The value that it starts with.
-    pub(super) value: Span,
     /// The stored data that it starts as a copy of.
     pub(super) original: Option<Original>,
 }
@@ -125,7 +123,6 @@ pub(super) fn variables(context: &Context<'_>, flow: &Flow<'_>) -> Vec<Variable>
                 name,
                 parts,
                 original,
-                value: value.span,
             };
             variables.insert(Root::Local(local), variable);
         }

@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::flow::changes::{Change, changes, may_meet, summaries};
 use crate::flow::waiting::{Computed, Interruption};
 use crate::flow::{ChangeKind, Event, Flow, Path, Step};
@@ -60,7 +60,7 @@ pub(super) fn check(context: &mut Context<'_>, flows: &[Flow<'_>], functions: &[
             .iter()
             .any(|change| outdates(change, &suspect.read))
         {
-            context.report(error(context, &suspect));
+            context.report(error(&suspect));
         }
     }
 }
@@ -73,13 +73,13 @@ fn outdates((changed, kind): &Change, read: &Path) -> bool {
         && (*kind != ChangeKind::Grow || is_about_keys)
 }
 
-fn error(context: &Context<'_>, suspect: &Suspect<'_>) -> Diagnostic {
+fn error(suspect: &Suspect<'_>) -> Diagnostic {
     let message = "this is read before the same statement changes it, so the value is out of date";
     let hint = "make the change first, in a `let` of its own; if you mean the old value, add `.copy()` to it";
     Diagnostic::new(&codes::OUTDATED_READ, suspect.span, message)
         .label(suspect.change(), "this changes it")
         .hint(hint)
-        .confirmed_by(Edit::calling(".copy()", suspect.span, context.source))
+        .with_own_form()
 }
 
 struct Search<'s, 'f> {

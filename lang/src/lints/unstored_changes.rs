@@ -12,7 +12,7 @@ use pasc_vm::types::{Type, TypeId, TypeTable};
 use super::Context;
 use super::lost_changes::{live, working_form};
 use super::origin::{Name, Original, Variable, variables};
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::flow::{ChangeKind, Event, Flow, Initial, Node, Path, Sink, Step, Target};
 use crate::source::Span;
 use crate::typed::walk::{self, Visitor};
@@ -255,7 +255,6 @@ struct Stored {
     local: LocalId,
     root: Root,
     statement: Span,
-    value: Span,
 }
 
 impl Stores {
@@ -265,7 +264,6 @@ impl Stores {
                 local: *local,
                 root,
                 statement,
-                value: value.span,
             }),
             ExprKind::Record(parts) | ExprKind::List(parts) => parts
                 .iter()
@@ -331,7 +329,7 @@ pub(super) fn check(context: &mut Context<'_>, flow: &Flow<'_>, functions: &[Fun
             own.find_map(|store| {
                 let (name, target) = follower(Original::Stored(store.root), Some(store.statement))
                     .unstored(variable)?;
-                Some(late_change_error(context, name, target, store))
+                Some(late_change_error(name, target, store))
             })
         });
         context.found.extend(error);
@@ -353,19 +351,10 @@ fn copy_error(follower: &Follower<'_>, variable: &Variable) -> Option<Diagnostic
     let error = Diagnostic::new(&codes::LOST_CHANGE, name.span, message)
         .label(target.span, "this changes only the copy")
         .hint(hint);
-    Some(error.confirmed_by(Edit::calling(
-        ".copy()",
-        variable.value,
-        follower.context.source,
-    )))
+    Some(error.with_own_form())
 }
 
-fn late_change_error(
-    context: &Context<'_>,
-    name: &Name,
-    target: &Target,
-    store: &Stored,
-) -> Diagnostic {
+fn late_change_error(name: &Name, target: &Target, store: &Stored) -> Diagnostic {
     let Name { text, span, .. } = name;
     let message = format!("`{text}` is changed after it was stored, so the state lacks the change");
     let hint = format!(
@@ -375,5 +364,5 @@ fn late_change_error(
         .label(store.statement, "a copy is stored here")
         .label(target.span, "this changes only the variable")
         .hint(hint)
-        .confirmed_by(Edit::calling(".copy()", store.value, context.source))
+        .with_own_form()
 }

@@ -1,7 +1,7 @@
 //! Reports a fraction that is a `float` only by default, in a program that has decimals. `19.99` was probably meant to be exact.
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::typed::annotated::{AnnotatedBody, Note};
 
@@ -31,7 +31,7 @@ pub(super) fn check(context: &mut Context<'_>, body: &AnnotatedBody) {
             Some(name) => {
                 let written = context.source.slice(name);
                 let hint = format!("for money, declare it as `{written}: {exact}`; for an approximate number, as `{written}: {float}`");
-                error.hint(hint).confirmed_by(Edit::Confirm(vec![(name.after(), format!(": {float}"))]))
+                error.hint(hint).with_own_form()
             }
             None => error.hint(format!("name the value, and declare its type: `let rate: {exact} = …`")),
         });

@@ -88,11 +88,8 @@ pub(crate) enum Note {
     Constant(usize, Expr),
     /// An `int` that is multiplied or converted.
     Conversion(Expr, Target),
-    /// A `/` that gives an `int`. `between` is the code between its operands.
-    Quotient {
-        divisor: Span,
-        between: Span,
-    },
+    /// The divisor of a `/` that gives an `int`.
+    Divisor(Span),
     /// Such a quotient of two literals.
     LiteralQuotient(Expr),
     /// A value that has this type only because a fraction is a `float` by default.

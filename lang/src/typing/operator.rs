@@ -225,8 +225,7 @@ impl Checker<'_> {
         let kind = ExprKind::Arithmetic(operator, left.into(), right.into());
         let value = Expr::new(kind, ty, span);
         if operator == Arithmetic::Div && ty == basic.int {
-            let between = written[0].span.after().to(written[1].span.before());
-            self.note(Note::Quotient { divisor, between });
+            self.note(Note::Divisor(divisor));
             if written.iter().all(|it| self.is_flexible(it)) {
                 self.note_outside_tests(Note::LiteralQuotient(value.clone()));
             }

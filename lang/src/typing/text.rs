@@ -9,7 +9,7 @@ use pasc_vm::types::{Type, TypeId};
 
 use super::call::Given;
 use super::checker::Checker;
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::resolve::{DATE, PRELUDE};
 use crate::source::Span;
 use crate::syntax::ast::{self, Align, Format, Notation};
@@ -77,11 +77,7 @@ impl Checker<'_> {
             "bytes have no encoding, so use `.{text}()`; for all letters, convert them with `.to_text()` first"
         );
         let error = self.unknown_member(&codes::UNKNOWN_METHOD, base.ty, "method", name);
-        self.report(
-            error
-                .hint(hint)
-                .confirmed_by(Edit::Confirm(vec![(name.span, text.clone())])),
-        );
+        self.report(error.hint(hint));
         self.method_of(
             base,
             &ast::Name {

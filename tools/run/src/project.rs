@@ -113,7 +113,7 @@ fn is_wrongly_blamed(path: &Path, source: &SourceFile, found: &[Diagnostic]) -> 
     found.iter().any(is_about_order) && is_part(path, source)
 }
 
-pub(crate) fn is_part(path: &Path, source: &SourceFile) -> bool {
+fn is_part(path: &Path, source: &SourceFile) -> bool {
     !source.modules.is_empty() && (is_test_file(path) || is_module(path, source))
 }
 

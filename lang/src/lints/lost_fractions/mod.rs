@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use pasc_vm::types::TypeId;
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::source::Span;
 use crate::typed::annotated::Target;
 use crate::typed::*;
@@ -33,8 +33,8 @@ enum Origin {
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Quotient {
     span: Span,
-    /// The code between the operands; `None` for `/=`.
-    between: Option<Span>,
+    /// Whether it is written `/=`, which has no form with `div`.
+    is_update: bool,
     is_of_durations: bool,
     /// Whether it divides a product, as in `cents * 3 / 100`. That is the last step of a calculation, so the search ends where it is stored or returned.
     is_scaled: bool,
@@ -62,7 +62,7 @@ pub(super) fn check(context: &mut Context<'_>) {
             context,
             body: index,
             function: None,
-            signs: BTreeMap::new(),
+            divisors: BTreeSet::new(),
             whole_days: BTreeSet::new(),
             inputs: &mut inputs,
         };
@@ -82,9 +82,7 @@ pub(super) fn check(context: &mut Context<'_>) {
             match origin {
                 _ if !seen.insert((origin, is_far)) => {}
                 Origin::Quotient(quotient) if is_far && quotient.is_scaled => {}
-                Origin::Quotient(quotient) => {
-                    context.report(error(context, quotient, span, target))
-                }
+                Origin::Quotient(quotient) => context.report(error(quotient, span, target)),
                 _ => {
                     let is_far =
                         is_far || !matches!(origin, Origin::Local(..) | Origin::Constant(_));
@@ -101,7 +99,7 @@ pub(super) fn check(context: &mut Context<'_>) {
     }
 }
 
-fn error(context: &Context<'_>, quotient: Quotient, used: Span, target: Target) -> Diagnostic {
+fn error(quotient: Quotient, used: Span, target: Target) -> Diagnostic {
     let (change, of_ints) = match target {
         Target::Product => (
             "is multiplied",
@@ -137,20 +135,9 @@ fn error(context: &Context<'_>, quotient: Quotient, used: Span, target: Target) 
     if !used.contains(quotient.span) {
         error = error.label(used, format!("it {change} here"));
     }
-    error.confirmed_by(
-        quotient
-            .between
-            .and_then(|between| to_div(context, between)),
-    )
-}
-
-fn to_div(context: &Context<'_>, between: Span) -> Option<Edit> {
-    let (before, after) = context.source.slice(between).split_once('/')?;
-    let left = if before.ends_with(' ') { "" } else { " " };
-    let right = if after.starts_with(' ') { "" } else { " " };
-    let at = between.start as usize + before.len();
-    Some(Edit::Confirm(vec![(
-        Span::new(at, at + 1),
-        format!("{left}div{right}"),
-    )]))
+    if quotient.is_update {
+        error
+    } else {
+        error.with_own_form()
+    }
 }

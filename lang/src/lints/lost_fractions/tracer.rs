@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use pasc_vm::types::{Type, TypeId};
 
-use super::{Origin, Quotient, Use, to_div};
+use super::{Origin, Quotient, Use};
 use crate::diagnostics::{Diagnostic, codes};
 use crate::lints::{Context, DAY_US};
 use crate::source::Span;
@@ -37,8 +37,8 @@ pub(super) struct Tracer<'t, 'c> {
     pub(super) body: usize,
     /// The declared function whose body it is.
     pub(super) function: Option<usize>,
-    /// The code between the operands of each written `/`, by the span of its divisor.
-    pub(super) signs: BTreeMap<Span, Span>,
+    /// The divisor of each written `/`.
+    pub(super) divisors: BTreeSet<Span>,
     /// The variables that hold a duration of whole days.
     pub(super) whole_days: BTreeSet<LocalId>,
     pub(super) inputs: &'t mut BTreeMap<Origin, Vec<Origin>>,
@@ -50,12 +50,12 @@ impl Tracer<'_, '_> {
         let mut zeros = Vec::new();
         for note in &body.notes {
             match note {
-                Note::Quotient { divisor, between } => _ = self.signs.insert(*divisor, *between),
+                Note::Divisor(span) => _ = self.divisors.insert(*span),
                 Note::Duration(local, value) if self.is_multiple(value, DAY_US) => {
                     _ = self.whole_days.insert(*local)
                 }
                 Note::Constant(index, value) => self.feed(Origin::Constant(*index), value),
-                Note::LiteralQuotient(value) => zeros.extend(self.zero(value)),
+                Note::LiteralQuotient(value) => zeros.extend(Self::zero(value)),
                 Note::Conversion(value, target) if !body.is_observer => {
                     let mut origins = Vec::new();
                     self.add_origins(value, &mut origins);
@@ -92,8 +92,8 @@ impl Tracer<'_, '_> {
         zeros
     }
 
-    fn zero(&self, value: &Expr) -> Option<Diagnostic> {
-        let ExprKind::Arithmetic(_, dividend, divisor) = &value.kind else {
+    fn zero(value: &Expr) -> Option<Diagnostic> {
+        let ExprKind::Arithmetic(_, dividend, _) = &value.kind else {
             return None;
         };
         if constant_int(value)? != 0 || constant_int(dividend)? == 0 {
@@ -102,14 +102,10 @@ impl Tracer<'_, '_> {
         let message = "this quotient loses its fraction, so it is 0";
         let hint =
             "declare the type as `Decimal` or `float`, as in `const rate: Decimal = 19 / 100`";
-        let edit = self
-            .signs
-            .get(&divisor.span)
-            .and_then(|between| to_div(self.context, *between));
         Some(
             Diagnostic::new(&codes::LOST_FRACTION, value.span, message)
                 .hint(hint)
-                .confirmed_by(edit),
+                .with_own_form(),
         )
     }
 
@@ -192,11 +188,8 @@ impl Tracer<'_, '_> {
                 let constant = names.constant_named(module, self.context.source.slice(value.span));
                 return out.extend(constant.map(Origin::Constant));
             }
-            E::Arithmetic(Arithmetic::Div, left, right) => {
-                let between = self.signs.get(&right.span).copied();
-                return out.extend(
-                    between.and_then(|it| self.quotient(left, right, value.span, Some(it))),
-                );
+            E::Arithmetic(Arithmetic::Div, left, right) if self.divisors.contains(&right.span) => {
+                return out.extend(self.quotient(left, right, value.span).map(Origin::Quotient));
             }
             E::Call(function, _) if !self.context.function_name_of(*function).1 => {
                 return out.push(Origin::Result(self.context.instances[function.0].declared));
@@ -224,23 +217,17 @@ impl Tracer<'_, '_> {
     }
 
     /// A division, unless it is exact.
-    fn quotient(
-        &self,
-        dividend: &Expr,
-        divisor: &Expr,
-        span: Span,
-        between: Option<Span>,
-    ) -> Option<Origin> {
+    fn quotient(&self, dividend: &Expr, divisor: &Expr, span: Span) -> Option<Quotient> {
         if constant_int(divisor).is_some_and(|unit| unit == 1 || self.is_multiple(dividend, unit)) {
             return None;
         }
         let is_of_durations = divisor.ty == self.context.names.basic.duration;
-        Some(Origin::Quotient(Quotient {
+        Some(Quotient {
             span,
-            between,
+            is_update: false,
             is_of_durations,
             is_scaled: matches!(dividend.kind, ExprKind::Arithmetic(Arithmetic::Mul, ..)),
-        }))
+        })
     }
 
     /// Whether an `int` or a duration is certain to be a multiple of a constant.
@@ -296,9 +283,15 @@ impl Visitor for Tracer<'_, '_> {
                 operator: Arithmetic::Div,
                 value,
             } if place.ty == self.context.names.basic.int => {
-                let quotient = self.quotient(&place.value(), value, statement.span, None);
+                let quotient = self.quotient(&place.value(), value, statement.span);
+                let origin = quotient.map(|quotient| {
+                    Origin::Quotient(Quotient {
+                        is_update: true,
+                        ..quotient
+                    })
+                });
                 let holder = self.holder(place);
-                self.inputs.entry(holder).or_default().extend(quotient);
+                self.inputs.entry(holder).or_default().extend(origin);
             }
             Assign { place, value }
             | Put { place, value }

@@ -12,7 +12,7 @@ mod setters;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use super::Context;
-use crate::diagnostics::{Diagnostic, Edit, codes};
+use crate::diagnostics::{Diagnostic, codes};
 use crate::flow::changes::{WatchedCopy, overlap, summaries};
 use crate::flow::exact::{ExactPath, ExactStep};
 use crate::flow::{Event, Flow, Path, Step, Store};
@@ -157,7 +157,7 @@ pub(super) fn check(
                     copies.push(copy)
                 }
                 Some(Undone::Certainly(change) | Undone::ByKeys(change)) => {
-                    context.report(error(context, store, change))
+                    context.report(error(store, change))
                 }
                 None => {}
             }
@@ -167,7 +167,7 @@ pub(super) fn check(
     watched
 }
 
-fn error(context: &Context<'_>, back: &WriteBack<'_>, change: Span) -> Diagnostic {
+fn error(back: &WriteBack<'_>, change: Span) -> Diagnostic {
     let WriteBack {
         name, place, store, ..
     } = back;
@@ -179,7 +179,7 @@ fn error(context: &Context<'_>, back: &WriteBack<'_>, change: Span) -> Diagnosti
         .label(back.declared, "the copy is made here")
         .label(change, "this may change the original")
         .hint(hint)
-        .confirmed_by(Edit::calling(".copy()", store.value.span, context.source))
+        .with_own_form()
 }
 
 /// A `proc` returns a copy only if it reads the place.

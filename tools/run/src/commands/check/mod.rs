@@ -3,7 +3,6 @@
 //! In a folder, a module is checked as part of a program that uses it. It is also checked on its own if it has tests.
 
 mod diagnostics;
-mod fix;
 
 use crate::cli::run::{NodeSupport, check_job};
 use crate::commands::folders::{self, PathArgs};
@@ -31,9 +30,6 @@ pub struct CheckArgs {
     /// Exit 1 if there is a warning
     #[arg(long)]
     deny_warnings: bool,
-    /// Edit a program of 0.1.4 so that it compiles with its old meaning, and list the places to review
-    #[arg(long)]
-    fix: bool,
 }
 
 /// Checks the files, also those in folders. An error in one does not stop the check.
@@ -57,9 +53,6 @@ pub fn check(args: &CheckArgs, node: &dyn NodeSupport) -> Result<Code, Failed> {
     let is_wanted = |file: &Path| {
         named.contains(file) || is_program(file) || is_test_file(file) || imports.has_tests(file)
     };
-    if args.fix {
-        fix::fix(&imports.cover(&files, is_wanted))?;
-    }
     let mut code = Code::Done;
     let mut left = files.clone();
     // An error can hide what the modules of its program have to report; those are left for the next round.
