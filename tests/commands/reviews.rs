@@ -1,4 +1,4 @@
-//! Expected outputs and listings as snapshots: `pasc run --expect`, `pasc test --all` and `--accept`.
+//! Expected outputs and listings as snapshots: `pasc run --expect`, `pasc test` and `--accept`.
 
 use super::expected::marked;
 use crate::common::{Ran, assert_has, command, content, file, folder};
@@ -123,7 +123,7 @@ fn accepting_spares_other_traces_and_never_guesses_the_program() {
     file(&folder, "expected.jsonl", "");
     file(&folder, "other.pasc", ECHO);
     assert_has(&expect(&folder, "test --accept", 2), "several programs");
-    assert_has(&expect(&folder, "test --all --json", 2), "\"failed\"");
+    assert_has(&expect(&folder, "test --json", 2), "\"failed\"");
     assert_has(&expect(&folder, "test trace.jsonl", 2), "several programs");
 }
 
@@ -165,10 +165,7 @@ fn a_project_runs_each_trace_with_its_recorded_options() {
     );
     expect(&folder, "test --accept", 0);
     assert_eq!(read(&folder, "traces/large.expected.jsonl"), saved);
-    assert_has(
-        &expect(&folder, "test --all", 0),
-        "2 traces passed, 0 failed",
-    );
+    assert_has(&expect(&folder, "test", 0), "2 traces passed, 0 failed");
 
     file(
         &folder,
@@ -176,11 +173,11 @@ fn a_project_runs_each_trace_with_its_recorded_options() {
         "{\"options\": [\"--lcov=x\"]}\n",
     );
     assert_has(
-        &expect(&folder, "test --all", 5),
+        &expect(&folder, "test", 5),
         "its options are wrong: `--lcov`: there is no such option",
     );
     std::fs::remove_file(folder.join("traces/large.jsonl")).unwrap();
-    assert_has(&expect(&folder, "test --all", 1), "no trace belongs to it");
+    assert_has(&expect(&folder, "test", 1), "no trace belongs to it");
 }
 
 #[test]
@@ -189,7 +186,7 @@ fn a_new_project_passes_wherever_it_is() {
     for (path, options) in [("a/b/shop/", ""), ("bank", " --replicated")] {
         expect(&folder, &format!("new {path}{options}"), 0);
         assert_has(
-            &expect(&folder, &format!("test --all {path}"), 0),
+            &expect(&folder, &format!("test {path}"), 0),
             "1 listing unchanged",
         );
     }
@@ -315,7 +312,7 @@ fn an_edit_marks_only_what_it_affects() {
     for (old, new) in EDITS {
         write(old, new);
         let said = Ran::of(
-            command(&["test", "--all", "--full"])
+            command(&["test", "--full"])
                 .current_dir(&folder)
                 .output()
                 .unwrap(),

@@ -7,8 +7,11 @@ const PROJECTS: &str = "tests/released/cbc99bf/projects";
 
 /// What `pasc test` says in a folder.
 #[track_caller]
-fn test_in(project: &Path, option: &str, code: i32) -> String {
-    let output = command(&["test", option]).current_dir(project).output();
+fn test_in(project: &Path, options: &[&str], code: i32) -> String {
+    let output = command(&["test"])
+        .args(options)
+        .current_dir(project)
+        .output();
     let ran = Ran::of(output.unwrap());
     assert_eq!(ran.code, code, "{}: {}", project.display(), ran.err);
     ran.out + &ran.err
@@ -31,11 +34,11 @@ fn released_projects_pass_unchanged_and_fail_after_an_edit() {
     ] {
         let project = folder(&format!("project_{name}"));
         copy_folder(&root().join(PROJECTS).join(name), &project);
-        let test = |option, code| test_in(&project, option, code);
+        let test = |options: &[&str], code| test_in(&project, options, code);
         let pending = project.join("traces/march.expected.jsonl");
         if pending.exists() {
             // 0.1.4 only warned of this doubt.
-            assert_has(&test("--all", 1), "`--allow pending-timer`");
+            assert_has(&test(&[], 1), "`--allow pending-timer`");
             let saved = std::fs::read_to_string(&pending).unwrap();
             std::fs::write(
                 pending,
@@ -46,14 +49,14 @@ fn released_projects_pass_unchanged_and_fail_after_an_edit() {
         let listing = project.join(format!("{name}.pasc.listing"));
         if name == "bills" {
             // Its listing has the digest of a function of `std.date`, which now runs natively.
-            assert_has(&test("--all", 1), "the cause is the library");
-            test("--accept", 0);
+            assert_has(&test(&[], 1), "the cause is the library");
+            test(&["--accept"], 0);
         }
-        let said = test("--all", 0);
+        let said = test(&[], 0);
         assert_has(&said, &format!("{traces} passed"));
         assert_has(&said, "1 listing unchanged");
 
-        test("--accept", 0);
+        test(&["--accept"], 0);
         let released = |file: &str| content(&format!("{PROJECTS}/{name}/{file}"));
         let saved = |path| std::fs::read_to_string(path).unwrap();
         assert_eq!(
@@ -67,7 +70,7 @@ fn released_projects_pass_unchanged_and_fail_after_an_edit() {
 
         let program = format!("{name}.pasc");
         file(&project, &program, released(&program).replace(" +", " -"));
-        let said = test("--all", 1);
+        let said = test(&[], 1);
         assert_has(&said, "the run differs from");
         assert_has(&said, "changed: `on ");
     }
@@ -102,7 +105,7 @@ fn the_macros_return_the_texts_of_the_release() {
 }
 
 #[test]
-fn expected_outputs_in_format_2_fail_with_the_upgrade_step_and_stay() {
+fn expected_outputs_in_format_2_are_refused_and_stay() {
     let project = folder("project_format_2");
     copy_folder(
         &root().join("tests/released/736e08d/projects/shop"),
@@ -110,47 +113,29 @@ fn expected_outputs_in_format_2_fail_with_the_upgrade_step_and_stay() {
     );
     let saved = || std::fs::read_to_string(project.join("expected.jsonl")).unwrap();
     let before = saved();
-    for option in ["--all", "--accept"] {
-        assert_has(&test_in(&project, option, 5), "Convert it with pasc 0.1.4");
+    for options in [&[][..], &["--accept"]] {
+        assert_has(&test_in(&project, options, 5), "its format is 2");
         assert_eq!(saved(), before);
     }
     let converted = before.replace("\"format\": 2", "\"format\": 3");
     file(&project, "expected.jsonl", converted);
-    test_in(&project, "--accept", 0);
-    assert_has(&test_in(&project, "--all", 0), "1 trace passed");
+    test_in(&project, &["--accept"], 0);
+    assert_has(&test_in(&project, &[], 0), "1 trace passed");
 }
 
 #[test]
-fn old_listings_fail_with_the_upgrade_step_and_stay() {
-    let convert = "`pasc test --accept` with pasc 0.1.4";
-    for (old, name, advice) in [
-        ("c1da7af/sum.pasc.snap", "sum.pasc.snap", convert),
-        ("f147907/format_2.listing", "sum.pasc.listing", convert),
-        ("836a23e/format_3.listing", "sum.pasc.listing", convert),
-        (
-            "736e08d/notes.pascb.listing",
-            "sum.pasc.snap",
-            "rename it to sum.pasc.listing",
-        ),
-    ] {
-        let project = folder(&format!("old_listing_{}", &old[..7]));
-        let old = content(&format!("tests/released/{old}"));
-        let foreign = "---\nsource: tests/parser.rs\n---\ntree\n";
-        let source = content("tests/released/c1da7af/sum.pasc");
-        let files = [
-            (name, old.as_str()),
-            ("insta.pasc.snap", foreign),
-            ("sum.pasc", &source),
-        ];
-        for (name, text) in files {
-            file(&project, name, text);
-        }
-        for option in ["--all", "--accept"] {
-            assert_has(&test_in(&project, option, 1), advice);
-        }
-        assert_eq!(project.read_dir().unwrap().count(), files.len());
-        for (name, text) in files {
-            assert_eq!(std::fs::read_to_string(project.join(name)).unwrap(), text);
+fn listings_in_old_formats_are_refused_and_stay() {
+    for (release, format) in [("f147907", 2), ("836a23e", 3)] {
+        let project = folder(&format!("listing_format_{format}"));
+        let old = content(&format!("tests/released/{release}/format_{format}.listing"));
+        let listing = file(&project, "notes.pasc.listing", &old);
+        file(&project, "notes.pasc", content("tests/released/notes.pasc"));
+        for options in [&[][..], &["--accept"]] {
+            assert_has(
+                &test_in(&project, options, 1),
+                &format!("its format is {format}"),
+            );
+            assert_eq!(std::fs::read_to_string(&listing).unwrap(), old);
         }
     }
 }

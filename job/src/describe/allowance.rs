@@ -56,12 +56,6 @@ impl Allowance {
         let (name, place) = text
             .split_once(':')
             .map_or((text, None), |(name, place)| (name, Some(place)));
-        // Job files of format 1 can have this name.
-        let name = if name == "grown-file" {
-            Cause::CopiedFile.name()
-        } else {
-            name
-        };
         let names = || Cause::ALL.iter().map(|cause| cause.name());
         let Some(&cause) = Cause::ALL.iter().find(|cause| cause.name() == name) else {
             let known = Vec::from_iter(names()).join(", ");

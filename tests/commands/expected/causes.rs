@@ -66,7 +66,7 @@ fn a_line_covers_its_timers_and_shared_lines_have_numbers() {
         "    log.push",
         "    set reminder(sender) in 1h\n    debug(m.cents)\n    log.push",
     );
-    let run = "run bank.pasc --trace trace.jsonl --as-service";
+    let run = "run bank.pasc --trace trace.jsonl";
     insta::assert_snapshot!(
         [1, 2]
             .map(|line| project.expect(&format!("{run} --explain {line}"), 0))

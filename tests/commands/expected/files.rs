@@ -154,7 +154,7 @@ fn insta_gets_the_texts_of_the_files() {
 fn a_given_option_replaces_only_its_own_setting() {
     let (project, _) = accepted("files_merged");
     for (given, recorded) in [
-        (" --as-service --seed 5", r#"["--param=fee=3", "--seed=5"]"#),
+        (" --seed 5", r#"["--param=fee=3", "--seed=5"]"#),
         (" --param fee=4", r#"["--param=fee=4", "--seed=5"]"#),
         (" --seed 0 --until 1", r#"["--param=fee=4", "--until=1"]"#),
     ] {

@@ -22,7 +22,7 @@ fn one_trace_or_listing_runs_and_is_accepted_alone() {
     for name in [
         "traces/week.jsonl",
         "traces/week.expected.jsonl",
-        "--all --filter week",
+        "--filter week",
         "bank.pasc.listing",
         "./trace.jsonl",
     ] {
@@ -30,10 +30,7 @@ fn one_trace_or_listing_runs_and_is_accepted_alone() {
     }
     let inside = Project(project.0.join("traces"));
     inside.expect("test week.jsonl", 0);
-    for said in [
-        inside.expect("test --all", 1),
-        project.expect("test traces", 1),
-    ] {
+    for said in [inside.expect("test", 1), project.expect("test traces", 1)] {
         assert_has(&said, "1 trace passed, 1 failed");
     }
     assert_has(
@@ -41,7 +38,7 @@ fn one_trace_or_listing_runs_and_is_accepted_alone() {
         "`pasc test --accept traces/month.jsonl` saves it",
     );
     assert_has(
-        &project.expect("test --all --filter year", 2),
+        &project.expect("test --filter year", 2),
         "traces/week.jsonl",
     );
     assert_has(
@@ -53,7 +50,7 @@ fn one_trace_or_listing_runs_and_is_accepted_alone() {
     project.expect("test --accept traces/week.jsonl bank.pasc.listing", 0);
     assert_has(&project.read("traces/week.expected.jsonl"), "\"value\": 1}");
     assert_has(
-        &project.expect("test --all", 1),
+        &project.expect("test", 1),
         "2 traces passed, 1 failed\nok bank.pasc.listing",
     );
 }
@@ -62,7 +59,7 @@ fn one_trace_or_listing_runs_and_is_accepted_alone() {
 fn every_report_has_every_trace_and_listing() {
     let project = project("named_reports");
     project.write("gone.pasc.listing", &project.read("bank.pasc.listing"));
-    let ran = project.run("test --all --json --junit junit.xml --coverage");
+    let ran = project.run("test --json --junit junit.xml --coverage");
     let objects = ran
         .out
         .lines()

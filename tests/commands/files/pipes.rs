@@ -15,7 +15,7 @@ fn finished_outputs_leave_before_a_read_that_blocks() {
     let desk = Desk::echo("pipes", "n: int");
     let own = "\n{\"from\": \"ann\", \"type\": \"Row\", \"body\": {\"n\": 1}}\n{\"fr";
     for (input, option) in [
-        (own.into(), "--as-service"),
+        (own.into(), "--seed=0"),
         ("n,x\n1,a\n2,".into(), "--as=Row"),
         ("[\n{\"n\": 1}, {\"n\": 2".into(), "--as=Row"),
         (gzip("n\n1\n2"), "--as=Row"),

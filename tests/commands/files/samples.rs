@@ -1,4 +1,4 @@
-//! `pasc new --sample`, and other systems' files in `pasc test --all`.
+//! `pasc new --sample`, and other systems' files in `pasc test`.
 
 use super::{Desk, gzip};
 use crate::common::assert_has;
@@ -17,7 +17,7 @@ fn project(name: &str, sample: &str, options: &str, fields: &[&str]) -> Desk {
         "check both for private data",
     );
     let project = Desk(desk.0.join("totals"));
-    assert_has(&project.must("test --all").err, "1 trace passed");
+    assert_has(&project.must("test").err, "1 trace passed");
     let source = Vec::from_iter(project.text("totals.pasc").split_whitespace()).join(" ");
     for field in fields {
         assert_has(&source, &format!(" {field} "));
@@ -67,7 +67,7 @@ fn the_declarations_fit_the_whole_table() {
 
     std::fs::create_dir(project.0.join("traces")).unwrap();
     project.write("traces/week.csv.gz", gzip(project.text("trace.csv")));
-    assert_eq!(project.pasc("test --all").code, 1);
+    assert_eq!(project.pasc("test").code, 1);
     project.must("test --accept");
     assert_eq!(
         project.text("traces/week.expected.jsonl"),
@@ -77,7 +77,7 @@ fn the_declarations_fit_the_whole_table() {
         "trace.csv",
         project.text("trace.csv").replace("1.250", "1.251"),
     );
-    assert_has(&project.pasc("test --all").err, "1 trace passed, 1 failed");
+    assert_has(&project.pasc("test").err, "1 trace passed, 1 failed");
     assert_has(
         &project
             .pasc("run totals.pasc --trace trace.csv --as Payment")
@@ -331,7 +331,7 @@ fn a_new_project_runs_further_traces_and_ignores_other_tables() {
         &desk.text("adder/traces/week.expected.jsonl"),
         "\"type\": \"Total\"",
     );
-    assert_has(&desk.must("test adder --all").err, "2 traces passed");
+    assert_has(&desk.must("test adder").err, "2 traces passed");
 }
 
 #[test]

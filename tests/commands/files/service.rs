@@ -1,4 +1,4 @@
-//! Timers, messages to `self` and late inputs, with `--as-service` and without it.
+//! Timers, messages to `self` and late inputs.
 
 use super::Desk;
 use crate::common::{assert_has, root};

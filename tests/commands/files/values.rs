@@ -225,7 +225,7 @@ fn points_beside_a_decimal_comma_are_a_doubt() {
         (["127.594", "98"], "1,730", "", false),
         (["127.594", "98"], "Main Street 1,5", "", false),
     ] {
-        let ran = desk.read(table(closes, change), format!("--strict {options}").trim());
+        let ran = desk.read(table(closes, change), options);
         let found = (ran.code, ran.err.contains("ambiguous-number"));
         assert_eq!(
             found,

@@ -19,7 +19,7 @@ fn a_zone_follows_the_rules_of_each_year() {
         // That day started at one o'clock.
         ("2017-10-15", "America/Sao_Paulo", "2017-10-15T03:00"),
     ] {
-        let options = format!("--zone {zone} --strict");
+        let options = format!("--zone {zone}");
         desk.reads(format!("at\n{cell}\n"), &options, &body(time));
     }
     for options in ["--zone EST", "--zone UTC --utc-offset +01:00"] {
@@ -52,11 +52,11 @@ fn a_date_that_a_zone_moves_is_a_doubt() {
         "--utc-offset +01:00",
         "--time-field booked --zone booked=Asia/Tokyo",
     ] {
-        let ran = desk.read(table, &format!("{options} --strict"));
+        let ran = desk.read(table, options);
         assert_eq!(ran.code, 1, "{options}");
         assert_has(&ran.err, "moved-date");
     }
-    let options = "--zone America/New_York --strict";
+    let options = "--zone America/New_York";
     desk.reads(table, options, &body("2030-02-01T05:00"));
 }
 

@@ -143,7 +143,7 @@ fn counting_equal_records_still_notices_a_copy() {
         let desk = two("copy", "overlap = 'count'", A, &b);
         desk.fails("run", 1, &["b.csv has all records of a.csv", "copied-file"]);
         desk.counts("run --allow copied-file", 3);
-        desk.counts("run --allow grown-file", 3);
+        desk.fails("run --allow grown-file", 2, &["the causes are"]);
         desk.counts("run --count b.csv", 5);
     }
     two("no_copy", "overlap = 'count'", A, &with(row, row)).counts("run", 6);

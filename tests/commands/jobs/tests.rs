@@ -75,11 +75,11 @@ fn snapshots_are_checked_without_a_job_file_and_for_a_named_program() {
 fn a_second_program_hides_no_trace() {
     let desk = project("second");
     desk.write("ping.pasc", "message Ping {}\non Ping(m) { reply m }\n");
-    assert_has(&desk.must("test --all main.pasc").err, "ok trace.csv");
+    assert_has(&desk.must("test main.pasc").err, "ok trace.csv");
     desk.write("trace.csv", PAYMENTS.replace("bob", "eve"));
-    desk.fails("test --all main.pasc", 1, &["FAILED trace.csv"]);
+    desk.fails("test main.pasc", 1, &["FAILED trace.csv"]);
     desk.write("copy.pasc", SUMS);
-    desk.fails("test --all main.pasc", 2, &["several programs"]);
+    desk.fails("test main.pasc", 2, &["several programs"]);
 }
 
 #[test]
@@ -90,9 +90,9 @@ fn linked_traces_are_checked_and_other_links_are_named() {
     std::os::unix::fs::symlink(&shared.0, desk.0.join("traces")).unwrap();
     desk.must("test --accept");
     shared.write("may.csv", PAYMENTS.replace("bob", "eve"));
-    desk.fails("test --all", 1, &["FAILED traces/may.csv"]);
+    desk.fails("test", 1, &["FAILED traces/may.csv"]);
     std::fs::rename(desk.0.join("traces"), desk.0.join("data")).unwrap();
-    assert_has(&desk.must("test --all").err, "skipped data");
+    assert_has(&desk.must("test").err, "skipped data");
 }
 
 #[test]

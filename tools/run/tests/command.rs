@@ -102,7 +102,7 @@ fn the_everyday_commands_work_on_a_new_project() {
         ("new shop", "Created the project"),
         ("check shop", "without errors"),
         ("run shop/shop.pasc --trace shop/trace.jsonl", "handled"),
-        ("test --all shop", "1 trace passed"),
+        ("test shop", "1 trace passed"),
         ("listing shop", "1 listing unchanged"),
         ("disasm shop/shop.pasc", "  load_state r"),
         ("disasm shop/shop.pasc", " ; %total = load_state total"),

@@ -290,10 +290,6 @@ impl Reader<'_> {
         own_keys: &[&str],
     ) -> Result<Entry, Failed> {
         let name = &**key.get_ref();
-        if name == "as-service" && value.as_bool() == Some(false) {
-            let problem = "every run fires timers and handles messages to `self`; to replay a trace exactly, write `timers = \"trace\"` instead";
-            return Err(self.wrong(key, problem));
-        }
         let Some(option) = keys::find(options, name) else {
             return Err(self.wrong(key, unknown(name, options, own_keys)));
         };

@@ -6,6 +6,7 @@ pub mod files;
 pub mod mode;
 pub mod params;
 pub mod printing;
+pub mod released;
 pub mod schedule;
 pub mod settings;
 pub(crate) mod table;
@@ -81,14 +82,11 @@ pub struct DoubtArgs {
     /// Skip malformed records with a warning, instead of stopping
     #[arg(long)]
     pub skip_malformed: bool,
-    /// Fail at the first doubt that is not allowed, as every run does
-    #[arg(long)]
-    pub strict: bool,
     /// Accept the doubts that have this cause, everywhere or in one place; can be repeated
     #[arg(long, value_name = "CAUSE[:FILE[:LINE]]", value_delimiter = ',', value_parser = Allowance::parse)]
     pub allow: Vec<Allowance>,
 }
-settings!(DoubtArgs: skip_malformed, strict, allow);
+settings!(DoubtArgs: skip_malformed, allow);
 
 #[derive(Args, Clone, Default, PartialEq)]
 pub struct ProgramArgs {

@@ -15,9 +15,6 @@ pub enum TimersBy {
 
 #[derive(Args, Clone, Default, PartialEq)]
 pub struct ScheduleArgs {
-    /// Fire timers and handle messages to `self`, as every run does
-    #[arg(long, help_heading = HEADING)]
-    pub as_service: bool,
     /// Let this much time pass after the last input, such as `1h`
     #[arg(long, value_name = "DURATION", help_heading = HEADING)]
     pub advance: Option<String>,
@@ -28,4 +25,4 @@ pub struct ScheduleArgs {
     #[arg(long, value_name = "COUNT", help_heading = HEADING)]
     pub until: Option<u64>,
 }
-settings!(ScheduleArgs: as_service, advance, timers, until);
+settings!(ScheduleArgs: advance, timers, until);

@@ -9,9 +9,6 @@ use crate::describe::allowance::Allowance;
 use clap::ValueEnum;
 use pasc_traces::near::did_you_mean;
 
-/// Names of the default, which change nothing.
-const WITHOUT_EFFECT: [&str; 2] = ["strict", "as-service"];
-
 /// One option with all its values. A switch that is on has none, and one that is turned off has `false`.
 #[derive(Clone, PartialEq)]
 pub struct Setting {
@@ -39,7 +36,6 @@ pub trait Settings: Field {
     fn settings(&self) -> Vec<Setting> {
         let mut all = Vec::new();
         self.list("", &mut all);
-        all.retain(|setting| !WITHOUT_EFFECT.contains(&&*setting.name));
         all
     }
 

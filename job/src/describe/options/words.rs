@@ -1,5 +1,6 @@
 //! Options as words such as `--param=fee=3`, the form in which snapshots store them.
 
+use super::released::current_words;
 use super::settings::{Setting, Settings};
 
 pub fn of(options: &impl Settings) -> Vec<String> {
@@ -13,7 +14,7 @@ pub fn of(options: &impl Settings) -> Vec<String> {
 /// The inverse of [`of`].
 pub fn read<T: Settings>(words: &[String]) -> Result<T, String> {
     let mut settings: Vec<Setting> = Vec::new();
-    for word in words {
+    for word in &current_words(words) {
         let name = super::name_in_files(name_of(word));
         let value = word.split_once('=').map(|(_, value)| value.to_owned());
         match settings.iter_mut().find(|setting| setting.name == name) {

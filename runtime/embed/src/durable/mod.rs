@@ -154,9 +154,6 @@ impl<Request: Serialize + DeserializeOwned, Reply: DeserializeOwned + PartialEq>
         }
     }
 
-    /// Does nothing, because a letter stays until you [`acknowledge`](Self::acknowledge) it.
-    pub fn keep(&self, _: &Event<Reply>) {}
-
     /// Stops the program for all clones, and waits until the directory is unlocked. If a failure has stopped the program,
     /// returns that.
     pub async fn close(&self) -> Result<(), Error> {

@@ -13,6 +13,7 @@ use pasc_console::report::{coloured, quoted, say};
 use pasc_console::review::{Change, Review};
 use pasc_console::target::{Target, protect_inputs};
 use pasc_host::sides::{on_second_core, twice};
+use pasc_job::describe::options::released::current_words;
 use pasc_job::describe::options::words;
 use pasc_job::run::World;
 use pasc_job::schedule::Schedule;
@@ -435,11 +436,10 @@ impl<'a> Snapshot<'a> {
     }
 }
 
-/// Leaves out the names of the default. Only the order of options with the same name matters.
-fn effective(options: &[String]) -> Vec<&String> {
-    let is_default = |option: &&String| ["--as-service", "--strict"].contains(&option.as_str());
-    let mut options = Vec::from_iter(options.iter().filter(|option| !is_default(option)));
-    options.sort_by_key(|option| words::name_of(option));
+/// Only the order of options with the same name matters.
+fn effective(options: &[String]) -> Vec<String> {
+    let mut options = current_words(options);
+    options.sort_by(|a, b| words::name_of(a).cmp(words::name_of(b)));
     options
 }
 

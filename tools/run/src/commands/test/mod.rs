@@ -53,9 +53,6 @@ Examples:
 pub struct TestArgs {
     #[command(flatten)]
     paths: PathArgs,
-    /// Check everything, as the command always does
-    #[arg(long)]
-    all: bool,
     /// Save the changed outputs and listings; on a terminal, ask about each
     #[arg(long, conflicts_with_all = ["watch", "explain", "changes"])]
     accept: bool,
