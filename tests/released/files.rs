@@ -1,6 +1,6 @@
 //! Files that released versions wrote must open whole.
 
-use crate::common::{content, file, folder, pasc, root};
+use crate::common::{content, pasc, root};
 use pasc_lang::SourceFile;
 use pasc_run::snapshots::{difference::Style, listing};
 use pasc_vm::process::{Handled, Hardened, Input, Mode, Options, Outputs, Plain, Process};
@@ -224,36 +224,6 @@ fn state_of_the_first_release_is_refused_by_a_program_with_other_variables() {
             refusal,
             Some(RecoverError::Data(RecoveryError::Program)),
             "{index}"
-        );
-    }
-}
-
-#[test]
-fn saved_outputs_that_measure_memory_still_pass() {
-    let folder = folder("measure");
-    let source = "message Add {}\nmessage Used { size: int }\nstate { numbers: list<int> }\n\
-                  on Add { numbers.push(1); reply Used { size: state_bytes() } }\n";
-    let program = file(&folder, "measure.pasc", source);
-    let trace = file(
-        &folder,
-        "trace.jsonl",
-        r#"{"from": "ann", "type": "Add", "body": {}}"#,
-    );
-    // What `f147907` printed, what is printed today, and neither.
-    for (size, crc, code) in [
-        (1592, 2547075873u32, 0),
-        (1568, 948920767, 0),
-        (1600, 948920767, 1),
-    ] {
-        let line =
-            format!(r#"{{"to": "ann", "type": "Used", "body": {{"size": {size}}}, "crc": {crc}}}"#);
-        let expected = file(&folder, "expected.jsonl", line + "\n");
-        let ran = pasc(&["run", &program, "--trace", &trace, "--expect", &expected]);
-        assert_eq!(
-            (ran.code, ran.err.contains("comparing again")),
-            (code, size != 1568),
-            "{}",
-            ran.err
         );
     }
 }

@@ -16,8 +16,6 @@ use crate::syntax::{parse, parse_part};
 /// How many files a program may use.
 pub const MAX_MODULES: usize = 200;
 
-const LEAVING_STD_SERVICE: &str = "`pasc serve` has replaced it; follow the steps in \"Leaving std.service\" in the manual (docs/reference/std-service.md)";
-
 /// A file of the program.
 pub(crate) struct Part {
     /// The name before its functions; empty for the program's own file.
@@ -371,7 +369,6 @@ impl Files {
             .map(|name| format!("std.{name}"))
             .collect();
         let near = match pasc_stdlib::module(&path) {
-            _ if path == "std.service" => Some(LEAVING_STD_SERVICE.to_owned()),
             Some(_) => Some(format!("write `use std.{path}`")),
             None => {
                 did_you_mean(&path, used, known.iter().map(String::as_str)).map(|hint| hint.text)

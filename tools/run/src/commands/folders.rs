@@ -144,7 +144,7 @@ impl Found {
                 // Opening a pipe would wait for whoever writes to it.
             } else if name.ends_with(b".pasc") {
                 self.programs.push(path);
-            } else if name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap") {
+            } else if name.ends_with(b".pasc.listing") {
                 self.listings.push(path);
             } else if is_job_name(&path) {
                 self.jobs.push(path);

@@ -66,10 +66,10 @@ pub fn review_one(program: &Path, review: &Review) -> Result<(), Failed> {
     Listing::of(program).review(review, &mut Tally::default())
 }
 
-/// The first release named its listings `NAME.pasc.snap`. They are found so that they can be refused.
 pub(crate) fn is_listing_name(path: &Path) -> bool {
-    let name = path.as_os_str().as_encoded_bytes();
-    name.ends_with(b".pasc.listing") || name.ends_with(b".pasc.snap")
+    path.as_os_str()
+        .as_encoded_bytes()
+        .ends_with(b".pasc.listing")
 }
 
 /// The listings below a folder, the listing of a program, or the named listing. They need not exist yet.
@@ -99,13 +99,8 @@ pub(crate) fn find(path: &Path) -> Result<Vec<Listing>, Failed> {
 
 impl Listing {
     fn of(program: &Path) -> Listing {
-        let mut file = program.with_added_extension("listing");
-        let snap = program.with_added_extension("snap");
-        if !file.exists() && is_ours(&snap) {
-            file = snap;
-        }
         Listing {
-            file,
+            file: program.with_added_extension("listing"),
             program: Some(program.to_owned()),
         }
     }
@@ -147,8 +142,7 @@ impl Tally {
 
 /// The files of a folder that get a listing. If a module has one, somebody asked for it, because the module also runs on its own.
 pub(crate) fn programs_of(found: &Found) -> BTreeSet<PathBuf> {
-    let listed = found.listings.iter().filter(|kept| is_ours(kept));
-    let listed = listed.map(|kept| kept.with_extension(""));
+    let listed = found.listings.iter().map(|kept| kept.with_extension(""));
     let listed = listed.filter(|source| found.programs.binary_search(source).is_ok());
     listed.chain(programs_among(&found.programs)).collect()
 }
@@ -169,10 +163,15 @@ fn compare(
         Err(error) if error.kind() == std::io::ErrorKind::InvalidData => Some(String::new()),
         Err(error) => return Err(Failed::read(kept.display(), &error)),
     };
-    let old_library = library_of(kept, old.as_deref().unwrap_or_default()).map_err(|problem| {
-        tally.differing += 1;
-        Failed::new(Code::Found, format!("{}: {problem}", kept.display()))
-    })?;
+    // Not even `--accept` may replace a listing in another format, because nothing has been compared with it.
+    let old_format = old.as_deref().and_then(listing::format);
+    let old_library = old_format
+        .map(Library::of_format)
+        .transpose()
+        .map_err(|problem| {
+            tally.differing += 1;
+            Failed::new(Code::Found, format!("{}: {problem}", kept.display()))
+        })?;
     let library = library.or(old_library).unwrap_or(Library::Digests);
     let program = crate::load::without_debug(path).inspect_err(|_| tally.broken += 1)?;
     let style = Style::of_command(coloured(), review.is_full);
@@ -222,28 +221,8 @@ fn compare(
     Ok(())
 }
 
-/// The form of a listing, unless its header is lost. The error is about a file that not even `--accept` may replace, because
-/// nothing has been compared with it.
-fn library_of(kept: &Path, text: &str) -> Result<Option<Library>, String> {
-    let library = listing::format(text).map(Library::of_format).transpose()?;
-    if kept
-        .extension()
-        .is_some_and(|extension| extension == "snap")
-    {
-        let name = kept.with_extension("listing");
-        return Err(format!("rename it to {}", name.display()));
-    }
-    Ok(library)
-}
-
 fn is_orphan(kept: &Path) -> bool {
-    !kept.with_extension("").exists() && kept.exists() && is_ours(kept)
-}
-
-/// The crate insta also names its files `.snap`, and those must not be removed.
-fn is_ours(kept: &Path) -> bool {
-    kept.extension().is_some_and(|it| it == "listing")
-        || listing::read(kept).is_ok_and(|file| listing::format(&file).is_some())
+    !kept.with_extension("").exists() && kept.exists()
 }
 
 fn remove_orphan(kept: &Path, review: &Review) -> Result<(), Failed> {

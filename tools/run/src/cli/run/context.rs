@@ -10,7 +10,6 @@ use crate::run::{Snapshots, Tools, When, run_watched};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record, say};
 use pasc_console::review::Review;
-use pasc_job::books::resume::Start;
 use pasc_job::describe::plan::Delivery;
 use pasc_job::read::intake::command::is_command;
 use pasc_job::run::machine::Subject;
@@ -177,20 +176,6 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
             args.coverage.report(&own.borrow())?;
         }
     }
-    drop(builds);
-    if matches!(code, Ok(Code::Found))
-        && !context.review.may_accept()
-        && may_expect_released_layout(request, subjects, context.effort)
-    {
-        say(
-            "note: this program measures its memory or work, and short lists took more memory before pasc 0.1.1; comparing again with that layout",
-        );
-        plans
-            .iter_mut()
-            .flat_map(|plan| &mut plan.subjects)
-            .for_each(|it| pasc_vm::upgrade::keep_released_layout(&mut it.program));
-        return run_watched(&plans, Start::default(), &unpaired);
-    }
     code
 }
 
@@ -213,22 +198,4 @@ fn unoptimised_builds(
         Effort::Unbounded => compile(),
         Effort::Bounded => record(false, compile).0.or(Ok(Vec::new())),
     }
-}
-
-/// Loose files that were saved before 0.1.1 must keep passing. The trace has to be read twice for that.
-fn may_expect_released_layout(request: &Request, subjects: &[Subject], effort: Effort) -> bool {
-    let args = &request.args;
-    let measures =
-        |it: &Subject| it.program.calls(Native::StateBytes) || it.program.calls(Native::Remaining);
-    let checks_more = args.compare && effort == Effort::Unbounded
-        || request.job.args.recorded.check
-        || args.from.is_some()
-        || !args.flip.is_empty();
-    let is_loose = |file: &Path| {
-        file.is_file() && recorded::header(file).is_ok_and(|header| !header.is_exact())
-    };
-    args.expect.as_deref().is_some_and(is_loose)
-        && request.job.files().all(|trace| trace.is_file())
-        && !checks_more
-        && subjects.iter().any(measures)
 }

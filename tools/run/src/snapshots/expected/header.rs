@@ -34,7 +34,7 @@ impl Header {
         self.format > LOOSE_FORMAT
     }
 
-    /// Says what to do with a file whose format this version cannot compare.
+    /// Refuses a format that this version cannot compare.
     pub(crate) fn check_format(&self) -> Result<(), String> {
         let format = self.format;
         if format > FORMAT {
@@ -43,8 +43,7 @@ impl Header {
             ))
         } else if self.is_exact() && format < FORMAT {
             Err(format!(
-                "its format is {format}, which this version of pasc no longer reads. Convert it with pasc 0.1.4, so that it tests the upgrade: \
-                 see that the test passes, change the format in the first line to {FORMAT}, and run `pasc test --accept`"
+                "its format is {format}, which this version of pasc no longer reads"
             ))
         } else {
             Ok(())

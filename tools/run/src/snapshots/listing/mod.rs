@@ -47,14 +47,12 @@ impl Library {
         }
     }
 
-    /// The error says what to do with a file in that format.
     pub(crate) fn of_format(format: u32) -> Result<Library, String> {
         match format {
             4 => Ok(Library::Code),
             5 => Ok(Library::Digests),
             ..4 => Err(format!(
-                "its format is {format}, which this version of pasc no longer reads. Convert it by running \
-                 `pasc test --accept` with pasc 0.1.4, so that it tests the upgrade; or delete it and accept a new one"
+                "its format is {format}, which this version of pasc no longer reads"
             )),
             _ => Err(format!(
                 "its format is {format}, and this version of pasc writes 5; use a newer pasc"
@@ -65,8 +63,6 @@ impl Library {
 
 /// The words of the header before the version.
 const DESCRIPTION: &str = "description: pasc listing, format ";
-/// The same in the first release, whose listings are refused.
-const FIRST_DESCRIPTION: &str = "description: pasc snapshot, format ";
 
 /// What comes before each line of source code.
 const SOURCE_MARK: &str = "      | ";
@@ -87,10 +83,9 @@ pub(crate) fn format(file: &str) -> Option<u32> {
 }
 
 fn format_of(header: &str) -> Option<u32> {
-    let format = header.lines().find_map(|line| {
-        line.strip_prefix(DESCRIPTION)
-            .or_else(|| line.strip_prefix(FIRST_DESCRIPTION))
-    });
+    let format = header
+        .lines()
+        .find_map(|line| line.strip_prefix(DESCRIPTION));
     format?.trim().parse().ok()
 }
 
