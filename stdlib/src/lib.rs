@@ -12,8 +12,7 @@ macro_rules! modules {
     };
 }
 modules! {
-    "ballot" "bytes" "checkpoint" "clock" "date" "date_text" "decimal" "decimal_text" "list" "lww" "map" "math" "merkle" "port"
-    "quorum" "random" "ring" "text" "window"
+    "ballot" "bytes" "checkpoint" "clock" "date" "decimal" "list" "lww" "map" "math" "merkle" "port" "quorum" "random" "ring" "text" "window"
 }
 
 /// The text of a module.

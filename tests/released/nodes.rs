@@ -178,41 +178,63 @@ fn the_data_of_std_service_moves_to_a_service_by_the_steps_in_the_manual() {
     }
 }
 
+const PRICED: &str = "tests/released/cbc99bf/priced/priced.pasc";
+const TEXTS: &str = r#"{"net": "12.05", "due": "2030-01-31"}"#;
+
+/// Deploys another version of the priced service, and waits for this answer from it.
+fn assert_price(folder: &Path, version: u32, options: &[&str], expected: &str) {
+    // The route tells when this version has taken over.
+    let route = format!("Version{version}");
+    let source =
+        content(PRICED) + &format!("message {route} {{}}\non {route} {{ reply price() }}\n");
+    let mut serve = serve(folder, "priced.pasc", &source);
+    serve.args(options);
+    let server = Running::spawn(serve);
+    let address = server.wait_for("listens on http://");
+    await_response(&address, &route, "", "{}", expected);
+}
+
+fn restore_priced(folder: &Path, source: &str) {
+    let mut restore = serve(folder, "priced.pasc", &content(PRICED));
+    restore
+        .arg("--restore")
+        .arg(root().join("tests/released").join(source));
+    assert!(restore.status().unwrap().success());
+}
+
 #[test]
-fn a_released_service_answers_with_records_until_a_deploy_asks_for_text() {
-    let released = root().join("tests/released/cbc99bf/priced");
-    let program = content("tests/released/cbc99bf/priced/priced.pasc");
-    let answers = |folder: &Path, added: &str, net: &str, due: &str| {
-        // The route tells when this version has taken over.
-        let route = format!("Version{}", added.len());
-        let source =
-            format!("{added}\n{program}\nmessage {route} {{}}\non {route} {{ reply price() }}\n");
-        let server = Running::spawn(serve(folder, "priced.pasc", &source));
-        let address = server.wait_for("listens on http://");
-        await_response(
-            &address,
-            &route,
-            "",
-            "{}",
-            &format!(r#"{{"net": {net}, "due": {due}}}"#),
+fn a_released_service_answers_with_records_until_an_option_asks_for_text() {
+    let records = r#"{"net": {"whole": 12, "fraction": 50000000000000000}, "due": {"year": 2030, "month": 1, "day": 31}}"#;
+    assert_price(&folder("priced_new"), 1, &[], TEXTS);
+    for source in [
+        "cbc99bf/priced/priced.backup",
+        "cbc99bf/priced/priced.jsonl",
+    ] {
+        let folder = folder("priced_records");
+        restore_priced(&folder, source);
+        assert_price(&folder, 1, &[], records);
+        assert_price(
+            &folder,
+            2,
+            &["--set", "http.decimals_and_dates_as_text=true"],
+            TEXTS,
         );
-    };
-    let (net, old_net) = (
-        r#""12.05""#,
-        r#"{"whole": 12, "fraction": 50000000000000000}"#,
-    );
-    let (due, old_due) = (
-        r#""2030-01-31""#,
-        r#"{"year": 2030, "month": 1, "day": 31}"#,
-    );
-    answers(&folder("priced_new"), "", net, due);
-    for source in ["priced.backup", "priced.jsonl"] {
-        let folder = folder("priced_released");
-        let mut restore = serve(&folder, "priced.pasc", &program);
-        let restored = restore.arg("--restore").arg(released.join(source)).status();
-        assert!(restored.unwrap().success());
-        answers(&folder, "", old_net, old_due);
-        answers(&folder, "use std.decimal_text", net, old_due);
-        answers(&folder, "use std.decimal_text\nuse std.date_text", net, due);
+        assert_price(&folder, 3, &[], TEXTS);
+    }
+}
+
+#[test]
+fn a_service_keeps_the_forms_that_its_last_released_version_chose() {
+    let mixed = r#"{"net": "12.05", "due": {"year": 2030, "month": 1, "day": 31}}"#;
+    // A state forgets a version after three more, unless it needs that version.
+    for (source, versions) in [
+        ("6ff2be6/priced/priced.backup", 4),
+        ("6ff2be6/priced/priced.jsonl", 1),
+    ] {
+        let folder = folder("priced_mixed");
+        restore_priced(&folder, source);
+        for version in 1..=versions {
+            assert_price(&folder, version, &[], mixed);
+        }
     }
 }

@@ -361,7 +361,7 @@ impl<'a> Names<'a> {
     }
 
     /// Whether this is the name of a standard module that the program uses.
-    pub(crate) fn uses_library(&self, name: &str) -> bool {
+    fn uses_library(&self, name: &str) -> bool {
         self.modules
             .iter()
             .any(|module| module.is_library && module.name == name)

@@ -37,8 +37,6 @@ impl Checker<'_> {
     pub(super) fn marks(&mut self, mailboxes: BTreeMap<String, u64>) -> Marks {
         let mut marks = Marks {
             mailboxes,
-            quotes_decimals: self.names.uses_library("decimal_text"),
-            quotes_dates: self.names.uses_library("date_text"),
             quotes_by_default: self.is_service() && self.has_decimal_or_date(),
             ..Marks::default()
         };

@@ -11,10 +11,11 @@ pub enum Revision {
     Batches = 2,
     ErrorCodes = 3,
     GuardedDeploys = 4,
+    InheritedForms = 5,
 }
 
 impl Revision {
-    pub const LATEST: Revision = Revision::GuardedDeploys;
+    pub const LATEST: Revision = Revision::InheritedForms;
 
     pub(crate) fn from_number(number: u32) -> Option<Revision> {
         let all = [
@@ -22,6 +23,7 @@ impl Revision {
             Revision::Batches,
             Revision::ErrorCodes,
             Revision::GuardedDeploys,
+            Revision::InheritedForms,
         ];
         all.into_iter().find(|it| *it as u32 == number)
     }

@@ -2,7 +2,7 @@
 
 use crate::problem::Problem;
 use hyper::StatusCode;
-use pasc_core::service::{Version, calls};
+use pasc_core::service::{RecordForms, Version, calls};
 use pasc_traces::near::did_you_mean;
 use pasc_traces::notation::write::Dialect;
 use pasc_traces::{brief, json};
@@ -44,8 +44,18 @@ pub(crate) struct Catalog {
 
 impl Catalog {
     /// Reads the answer to [`calls::DESCRIBE`].
-    pub(crate) fn read(body: &[u8], expose: Option<&[String]>) -> Option<Catalog> {
-        let mut versions = calls::versions(body)?.into_iter();
+    pub(crate) fn read(
+        body: &[u8],
+        expose: Option<&[String]>,
+        keeps_records: bool,
+    ) -> Option<Catalog> {
+        let versions = calls::versions(body)?;
+        let records = if keeps_records {
+            RecordForms::of(&versions)
+        } else {
+            RecordForms::default()
+        };
+        let mut versions = versions.into_iter();
         let active = versions.next()?;
         let routes = pasc_core::service::routes(&active.program).into_iter();
         let routes = routes.map(|message| (active.program.message_name(message), message));
@@ -55,15 +65,11 @@ impl Catalog {
         });
         let earlier = Vec::from_iter(versions);
         let marks = Marks::of(&active.program);
-        let had_records = earlier
-            .iter()
-            .chain([&active])
-            .any(pasc_core::service::answers_with_records);
         Some(Catalog {
             dialect: Dialect {
                 quotes_integers: false,
-                decimals_are_records: had_records && !marks.quotes_decimals,
-                dates_are_records: had_records && !marks.quotes_dates,
+                decimals_are_records: records.decimals,
+                dates_are_records: records.dates,
             },
             routes: routes.collect(),
             open: marks.open,

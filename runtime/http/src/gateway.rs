@@ -37,6 +37,7 @@ struct Names {
     address: String,
     gateway: String,
     expose: Option<Vec<String>>,
+    keeps_records: bool,
 }
 
 pub(crate) struct Gateway {
@@ -99,6 +100,7 @@ impl Gateway {
             address: settings.address,
             gateway: settings.gateway,
             expose: settings.expose,
+            keeps_records: settings.keeps_records,
         };
         Gateway {
             names: [names.clone(), names],
@@ -222,7 +224,8 @@ impl Gateway {
                 .answer()
                 .ok()
                 .filter(|it| it.outcome == Outcome::Replied)?;
-            Catalog::read(answer.body, self.names[copy].expose.as_deref())
+            let names = &self.names[copy];
+            Catalog::read(answer.body, names.expose.as_deref(), names.keeps_records)
         };
         Some([read(0)?, read(1)?].map(Rc::new))
     }

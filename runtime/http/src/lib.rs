@@ -64,6 +64,8 @@ pub struct Settings {
     pub tokens: Option<PathBuf>,
     /// The messages that callers may send, if not all.
     pub expose: Option<Vec<String>>,
+    /// Whether a service that has answered with records for decimals and dates goes on doing so.
+    pub keeps_records: bool,
     pub sites: Sites,
     /// The callers that must have a token, because they own a reliable mailbox.
     pub workers: Vec<String>,
@@ -83,6 +85,7 @@ impl Settings {
             gateway: pasc_core::service::addresses::gateway_of(&format!("{service}{member}")),
             tokens: None,
             expose: None,
+            keeps_records: true,
             sites: Sites::default(),
             workers: Vec::new(),
             most_connections: 4096,

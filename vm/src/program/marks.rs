@@ -18,7 +18,7 @@ pub struct Marks {
     pub statuses: BTreeMap<String, u16>,
     /// The owners of reliable mailboxes, and how many letters each may have.
     pub mailboxes: BTreeMap<String, u64>,
-    /// Whether the program asks for a `Decimal` as `"19.99"`, even in a service that has answered with records so far.
+    /// Whether the program asks for a `Decimal` as `"19.99"` instead of a record. Only releases up to 0.2.0 have set this.
     pub quotes_decimals: bool,
     /// The same for a `Date`.
     pub quotes_dates: bool,
@@ -75,8 +75,6 @@ impl Marks {
                 .chain(statuses)
                 .chain(mailboxes)
                 .chain(self.open.iter().map(|name| format!("open 0 {name}")))
-                .chain(self.quotes_decimals.then(|| "quoted 0 Decimal".to_owned()))
-                .chain(self.quotes_dates.then(|| "quoted 0 Date".to_owned()))
                 .chain(
                     self.quotes_by_default
                         .then(|| "quoted 0 default".to_owned()),

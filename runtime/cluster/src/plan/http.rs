@@ -51,6 +51,7 @@ impl Plan {
         let mut settings = Settings::new(listen, &kind.name, member.number);
         settings.tokens = http.tokens.as_ref().map(|path| self.expand(node, path));
         settings.expose = http.expose.clone();
+        settings.keeps_records = !http.decimals_and_dates_as_text;
         settings.sites = Sites::new(&http.allowed_hosts, &http.allowed_origins)
             .map_err(|why| self.error(why))?;
         if http.client_certificates == ClientCertificates::None {

@@ -49,6 +49,7 @@ pub use check::{Refusal, is_for_self, is_reserved, refusals, routes, sent_messag
 pub use error::{BadFrame, Error};
 pub use offers::{OFFER_ID, describe_offer};
 pub use pasc_host::version::{Version, is_replicated, max_state_words};
+pub use released::RecordForms;
 pub use replica::{Allowance, Replica, Step};
 pub use rules::failure_answer;
-pub use versions::{active_version, answers_with_records, offered_version, retired_version};
+pub use versions::{active_version, offered_version, retired_version};

@@ -37,6 +37,8 @@ pub(crate) struct Rules {
     pub(crate) reports_error_codes: bool,
     /// Whether a switch to such a version is aborted if its migrations break an invariant. `Version::executable` selects its other guards.
     pub(crate) checks_invariants: bool,
+    /// Whether such a version answers with decimals and dates in the form of the version before it; see `released/forms.rs`.
+    pub(crate) inherits_forms: bool,
 }
 
 const LATEST: Rules = Rules {
@@ -48,12 +50,17 @@ const LATEST: Rules = Rules {
     failure_place: place_in_own_code,
     reports_error_codes: true,
     checks_invariants: true,
+    inherits_forms: true,
 };
 
 impl Rules {
     pub(crate) const fn of(revision: Revision) -> Rules {
         match revision {
-            Revision::GuardedDeploys => LATEST,
+            Revision::InheritedForms => LATEST,
+            Revision::GuardedDeploys => Rules {
+                inherits_forms: false,
+                ..Rules::of(Revision::InheritedForms)
+            },
             Revision::ErrorCodes => Rules {
                 checks_invariants: false,
                 ..Rules::of(Revision::GuardedDeploys)

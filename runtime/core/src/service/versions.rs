@@ -6,9 +6,6 @@ use pasc_host::compact::Origin;
 use pasc_host::machine::Machine;
 use pasc_host::revision::Revision;
 use pasc_host::version::Version;
-use pasc_traces::json::{is_date, is_decimal};
-use pasc_vm::program::marks::Marks;
-use pasc_vm::types::TypeId;
 use pasc_vm::versions::only_messages;
 use pasc_vm::{Program, Value};
 use std::collections::BTreeSet;
@@ -81,14 +78,6 @@ pub fn retired_version(version: &Version, known: &mut BTreeSet<u64>) -> Option<V
         random_seed: 0,
         ..*version
     })
-}
-
-/// Whether a version is from before 0.2.0, and has a type that its callers have got as a record.
-pub fn answers_with_records(version: &Version) -> bool {
-    let types = &version.program.types;
-    let mut all = (0..).map_while(|id| types.get(TypeId(id)));
-    !Marks::of(&version.program).quotes_by_default
-        && all.any(|ty| is_decimal(types, ty) || is_date(types, ty))
 }
 
 pub(crate) fn fingerprints(program: &Program) -> impl Iterator<Item = u64> {

@@ -30,6 +30,9 @@ pub struct Http {
     pub tokens: Option<String>,
     /// The messages that callers may send, if not all.
     pub expose: Option<Vec<String>>,
+    /// Whether decimals and dates are text, even in a service that has answered with records.
+    #[serde(default)]
+    pub decimals_and_dates_as_text: bool,
     /// The host names under which callers reach the service, if others are to be refused.
     #[serde(default)]
     pub allowed_hosts: Vec<String>,

@@ -2,8 +2,11 @@
 //!
 //! A member executes its log under the rules of that version until the next switch. `rules.rs` says which revision uses what.
 
+mod forms;
 mod schedule;
 
+pub use forms::RecordForms;
+pub(crate) use forms::tells_form;
 pub(crate) use schedule::Schedule;
 
 use crate::service::protocol::{Decode, Encode, PascRan};

@@ -7,8 +7,9 @@ use crate::service::check::fingerprint_of;
 use crate::service::error::{Error, Obstacle};
 use crate::service::module;
 use crate::service::protocol::{PascFrame, PascInherit};
+use crate::service::released::tells_form;
 use crate::service::rules::RECENT_VERSIONS;
-use crate::service::versions::{answers_with_records, fingerprints, retired_version};
+use crate::service::versions::{fingerprints, retired_version};
 use pasc_host::machine::Machine;
 use pasc_host::version::Version;
 use pasc_vm::program::marks::Marks;
@@ -50,7 +51,7 @@ pub(super) fn inheritance(
     let mut known = fingerprints(&next.program).collect();
     let retire = |version: &Version| {
         // Such a version keeps all its messages, and so stays in the list, where it tells a front which form the callers expect.
-        if Marks::of(&next.program).quotes_by_default && answers_with_records(version) {
+        if tells_form(version, before, next) {
             return retired_version(version, &mut BTreeSet::new());
         }
         retired_version(version, &mut known)
