@@ -13,7 +13,7 @@ from typing import NamedTuple
 from .sandbox import ROOT
 
 # The only release whose nodes run beside those of this one. Tests use earlier releases only to write data, or as a control.
-LAST_RELEASE = "cbc99bf"
+LAST_RELEASE = "6ff2be6"
 PROFILE, PROFILE_FOLDER = "release", "release"
 
 

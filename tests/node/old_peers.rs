@@ -1,4 +1,4 @@
-//! A node beside a mock of an earlier release, which names no protocol.
+//! A node beside a mock of another release. Releases before 0.2.0 name no protocol.
 
 use crate::common::{Running, file, folder, free_ports, pasc, text};
 use pasc_core::header::build_frame;
@@ -10,7 +10,7 @@ use std::path::Path;
 use std::sync::mpsc::{Receiver, channel};
 use std::time::Duration;
 
-const ADVICE: &str = "upgrade through 0.1.4, or stop all nodes";
+const ADVICE: &str = "upgrade through 0.2.0, or stop all nodes";
 
 fn read_signal(stream: &mut TcpStream) -> io::Result<Value> {
     let mut bytes = vec![0; 8];
@@ -21,17 +21,19 @@ fn read_signal(stream: &mut TcpStream) -> io::Result<Value> {
 }
 
 /// Returns whether the node has begun to send on a link.
-fn answer(mut stream: TcpStream, http_status: &str) -> io::Result<bool> {
+fn answer(mut stream: TcpStream, protocol: Option<u32>) -> io::Result<bool> {
     let mut buffer = [0; 1024];
     stream.peek(&mut buffer)?;
     if buffer[0] == b'G' {
         let _request_bytes = stream.read(&mut buffer)?;
-        write!(stream, "HTTP/1.1 {http_status}\r\n\r\n")?;
+        write!(stream, "HTTP/1.1 404 Not Found\r\n\r\n")?;
         return Ok(false);
     }
     let mut identity = read_signal(&mut stream)?["hello"]["identity"].take();
     identity["node"] = json!("p2");
-    let welcome = json!({"welcome": {"identity": identity, "progress": null}}).to_string();
+    let welcome =
+        json!({"welcome": {"identity": identity, "progress": null, "protocol": protocol}})
+            .to_string();
     stream.write_all(&build_frame(1, "#node", "#node", welcome.as_bytes()))?;
     Ok(stream.read(&mut buffer)? > 0)
 }
@@ -49,12 +51,12 @@ fn cluster(folder: &Path) -> (String, u16) {
 }
 
 /// Returns a channel that reports each link that has carried frames.
-fn start_mock(port: u16, http_status: &'static str) -> Receiver<()> {
+fn start_mock(port: u16, protocol: Option<u32>) -> Receiver<()> {
     let listener = TcpListener::bind(("127.0.0.1", port)).unwrap();
     let (sender, links) = channel();
     std::thread::spawn(move || {
         for stream in listener.incoming().flatten() {
-            if answer(stream, http_status).unwrap_or(false) {
+            if answer(stream, protocol).unwrap_or(false) {
                 let _ = sender.send(());
             }
         }
@@ -63,9 +65,9 @@ fn start_mock(port: u16, http_status: &'static str) -> Receiver<()> {
 }
 
 #[test]
-fn a_peer_that_tells_its_identity_gets_a_link() {
+fn a_peer_that_names_its_protocol_gets_a_link() {
     let (cluster, port) = cluster(&folder("supported_peer"));
-    let links = start_mock(port, "200 OK");
+    let links = start_mock(port, Some(1));
     let _node = Running::start(&["node", &cluster, "--name", "p1"]);
     links.recv_timeout(Duration::from_secs(60)).unwrap();
 }
@@ -73,7 +75,7 @@ fn a_peer_that_tells_its_identity_gets_a_link() {
 #[test]
 fn a_node_refuses_an_older_peer() {
     let (cluster, port) = cluster(&folder("old_peer"));
-    let links = start_mock(port, "404 Not Found");
+    let links = start_mock(port, None);
     let node = Running::start(&["node", &cluster, "--name", "p1"]);
     node.wait_for(ADVICE);
     assert_eq!(node.stop(), Some(0));
@@ -95,7 +97,7 @@ fn a_restore_refuses_to_work_beside_an_older_peer() {
     }
     assert_eq!(nodes.map(Running::stop), [Some(0); 2]);
 
-    start_mock(port, "404 Not Found");
+    start_mock(port, None);
     let ran = pasc(&["restore", &cluster, &backup, "--name", "p1", "--replace"]);
     assert!(ran.code == 2 && ran.err.contains(ADVICE), "{}", ran.err);
 }

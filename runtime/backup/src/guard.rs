@@ -96,7 +96,7 @@ impl Guard {
         match self.outdated.first() {
             Some(node) => Err(Failed::usage(format!(
                 "{node} is still running, and does not tell its cluster. Nothing was changed. \
-                 If it runs a release of pasc before 0.1.4, {UPGRADE}"
+                 If it runs a release of pasc before 0.2.0, {UPGRADE}"
             ))),
             None => Ok(()),
         }

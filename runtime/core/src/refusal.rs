@@ -5,21 +5,15 @@ const UNDO: &str = "undo the restore on every node that it reached: stop the nod
                     and rename the old state, NODE.replaced-N, to NODE";
 
 /// The ways to upgrade a cluster whose release is too old to run beside this one.
-pub const UPGRADE: &str = "upgrade through 0.1.4, or stop all nodes before you start this release";
+pub const UPGRADE: &str = "upgrade through 0.2.0, or stop all nodes before you start this release";
 
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Refusal {
     /// The driver does not accept the other node's certificate, for this reason.
     #[error("{0}")]
     Untrusted(String),
-    #[error("the peer runs a release of pasc before 0.1.4; {UPGRADE}")]
+    #[error("the peer runs a release of pasc before 0.2.0; {UPGRADE}")]
     OldRelease,
-    #[error("this node is still asking which release of pasc the peer runs")]
-    UncheckedRelease,
-    #[error(
-        "it runs pasc 0.1.4 or earlier, and this node has no address at which to ask which. Upgrade it, or list it in this node's settings"
-    )]
-    UnlistedRelease,
     /// Both fields have the name of a cluster with its identity.
     #[error(
         "it belongs to the cluster {theirs}, but this node belongs to {ours}. \
@@ -106,7 +100,6 @@ impl Refusal {
         matches!(
             self,
             Refusal::RollCall { .. }
-                | Refusal::UncheckedRelease
                 | Refusal::Unconfirmed {
                     is_overdue: false,
                     ..

@@ -99,14 +99,10 @@ def work(writers, seconds):
     check(writers)
 
 
-def awaits_majorities(node):
-    return "uses no majorities" in node.page("/status")
-
-
 def main():
     parser = argparse.ArgumentParser(description=__doc__)
     parser.add_argument("--seconds", type=float, default=5, help="how long each mix of versions runs [default: 5]")
-    parser.add_argument("--password", help="require it, so that the node ports get a key during the upgrade")
+    parser.add_argument("--password", help="require it, so that the node ports need a key")
     options = parser.parse_args()
     old = release()
     isolate()
@@ -125,11 +121,9 @@ def main():
             node.install()
             node.start().wait()
             work(writers, options.seconds)
-            assert node is nodes[-1] or awaits_majorities(node)
             print(f"{node.name} is upgraded", flush=True)
         if options.password:
             wait_for("all nodes to enforce the key", lambda: all(node.data.with_suffix(".locked").exists() for node in nodes))
-        wait_for("majorities", lambda: not any(awaits_majorities(node) for node in nodes))
         work(writers, options.seconds)
         for writer in writers:
             writer.done.set()

@@ -26,7 +26,8 @@ pub struct Ask {
     pub source: String,
     pub receiver: String,
     pub note: Vec<u8>,
-    /// Always true. Without it, a source on 0.1.4 would expand its snapshot to an earlier format.
+    /// Always true, and never read. A source on 0.2.0 refuses a request without it.
+    #[serde(default)]
     pub takes_sparse: bool,
 }
 

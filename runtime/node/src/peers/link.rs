@@ -6,8 +6,9 @@
 
 use super::backlog::Backlog;
 use super::lookup::Lookup;
-use super::release::{PROTOCOL, ReleaseCheck};
-use super::signal::{Hello, KeyAnswer, LONGEST, Progress, Signal, denial};
+use super::signal::{
+    Hello, KeyAnswer, LONGEST, PROTOCOL, Progress, Signal, check_protocol, denial,
+};
 use super::trust::Trust;
 use crate::endpoint::Endpoint;
 use crate::key::{Lock, MISSING, Proof, Side};
@@ -81,7 +82,6 @@ pub(crate) struct Link {
     patience: Duration,
     attempt: u64,
     backlog: Backlog,
-    release: ReleaseCheck,
     /// Why the peer and this node refuse each other.
     refusal: Option<String>,
     /// Why the latest attempt with TLS has failed.
@@ -147,7 +147,6 @@ impl Link {
             patience: PATIENCE[0],
             attempt: 0,
             backlog: Backlog::new(),
-            release: ReleaseCheck::default(),
             refusal: None,
             tls_problem: None,
             challenge: None,
@@ -326,7 +325,6 @@ impl Link {
         place.clone_into(&mut self.place);
         self.lookup = Lookup::new();
         self.addresses.clear();
-        self.release = ReleaseCheck::default();
         self.refusal = None;
         self.patience = PATIENCE[0];
         self.fail();
@@ -457,10 +455,9 @@ impl Link {
             self.fail();
             return Ok(None);
         }
-        let mut checked = membership.check_callee(&other, self.node(), &self.place())?;
-        if checked.is_ok() && !self.is_up() {
-            checked = self.check_release(protocol);
-        }
+        let checked = membership
+            .check_callee(&other, self.node(), &self.place())?
+            .and(check_protocol(protocol));
         if checked == Err(Refusal::OldRelease) {
             membership.note_old_release(self.node());
         }
@@ -476,11 +473,6 @@ impl Link {
         }
         self.fail();
         Ok(None)
-    }
-
-    /// Checks the release of the peer, which has named this protocol on either connection.
-    pub(super) fn check_release(&mut self, protocol: Option<u32>) -> Result<(), Refusal> {
-        self.release.check(protocol, &self.addresses)
     }
 
     /// Gives up a connection that has broken, and logs that if it was in use.

@@ -12,7 +12,6 @@ mod link;
 mod lookup;
 mod notifier;
 mod readiness;
-mod release;
 mod signal;
 mod trust;
 
@@ -35,8 +34,7 @@ use pasc_core::settings::Resident;
 use pasc_host::control::HOST;
 use pasc_host::guard::{Damaged, Guarded};
 use pasc_vm::versions::INTRODUCTION;
-use release::PROTOCOL;
-use signal::{Hello, Signal};
+use signal::{Hello, PROTOCOL, Signal, check_protocol};
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 use std::time::Instant;
@@ -339,12 +337,11 @@ impl Peers {
         }
         let other = &hello.identity;
         let link = self.find_link(other.node.as_bytes());
-        let release = match link {
-            Some(link) => self.links[link].check_release(hello.protocol),
-            None => release::check_unlisted(hello.protocol),
-        };
         // Even a caller that is too old may show that this node belongs to an existing cluster.
-        if let Err(why) = membership.check_caller(other, &hello.to)?.and(release) {
+        if let Err(why) = membership
+            .check_caller(other, &hello.to)?
+            .and(check_protocol(hello.protocol))
+        {
             membership.note_refused_caller(&self.guests.describe(guest, &other.node), &why);
             self.guests.set_standing(guest, Standing::Refused);
             if let Some(link) = link

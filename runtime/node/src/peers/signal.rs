@@ -6,6 +6,7 @@
 use crate::net::header::{self, build_frame};
 use crate::tls::refusal;
 use pasc_core::identity::Identity;
+use pasc_core::refusal::Refusal;
 use pasc_host::control::HOST;
 use pasc_vm::frame::Frame;
 use serde::{Deserialize, Serialize};
@@ -13,6 +14,8 @@ use std::io;
 
 /// Takes the place of the fingerprint.
 const VERSION: u64 = 1;
+/// Each node names this when it opens or answers a link. Releases before 0.2.0 name none.
+pub(super) const PROTOCOL: u32 = 1;
 /// A node accepts frames of this length, however low the limits of its processes are.
 pub(super) const LONGEST: usize = 64 << 10;
 
@@ -54,7 +57,6 @@ pub(super) struct Hello {
     pub(super) run: u64,
     /// Counts the connections of that run.
     pub(super) attempt: u64,
-    /// See `release.rs`.
     pub(super) protocol: Option<u32>,
     /// The challenge whose proof has come before this, or 0 to ask for one. `None` from a node without a key.
     pub(super) challenge: Option<u64>,
@@ -89,6 +91,10 @@ impl Signal {
             .ok()
             .filter(|_| frame.fingerprint == VERSION)
     }
+}
+
+pub(super) fn check_protocol(named: Option<u32>) -> Result<(), Refusal> {
+    named.map(drop).ok_or(Refusal::OldRelease)
 }
 
 /// Fails if a frame that a tool has received is a node's refusal.

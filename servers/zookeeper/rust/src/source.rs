@@ -54,8 +54,7 @@ pub(crate) struct Summary {
     /// Sessions whose passwords ZooKeeper will not accept.
     pub(crate) random_passwords: i32,
     has_more_sessions: bool,
-    /// `None` from a server of `f4d0b75`, which cannot pause.
-    is_paused: Option<bool>,
+    is_paused: bool,
 }
 
 impl<'p> Source<'p> {
@@ -123,12 +122,11 @@ impl<'p> Source<'p> {
         Ok(summary)
     }
 
-    fn wait_for(&mut self, mut wish: Wish) -> Result<Summary, Failed> {
+    fn wait_for(&mut self, wish: Wish) -> Result<Summary, Failed> {
         let start = Instant::now();
         loop {
             let summary = self.summary(wish, 0)?;
-            let is_still =
-                !self.is_running() || wish == Wish::Pause && summary.is_paused == Some(true);
+            let is_still = !self.is_running() || wish == Wish::Pause && summary.is_paused;
             if summary.is_frozen || is_still && summary.is_complete {
                 return Ok(summary);
             }
@@ -147,9 +145,6 @@ impl<'p> Source<'p> {
                 let text =
                     format!("{problem}. To export without one, stop all members and use `--to`");
                 return Err(Failed::new(Code::Undecided, text));
-            }
-            if summary.is_paused.is_none() {
-                wish = Wish::Freeze;
             }
             std::thread::sleep(RETRY);
         }
@@ -198,8 +193,8 @@ fn decode_summary(input: &mut &[u8]) -> io::Result<Summary> {
         zxid: input.long()?,
         random_passwords: input.int()?,
         sessions: BTreeMap::from_iter(input.list(|it| Ok((it.long()?, it.int()?)))?),
-        has_more_sessions: input.flag().unwrap_or(false),
-        is_paused: input.flag().ok(),
+        has_more_sessions: input.flag()?,
+        is_paused: input.flag()?,
     })
 }
 
