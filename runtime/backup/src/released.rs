@@ -1,9 +1,12 @@
 //! Reads the file `NODE.restoring`, which an interrupted restore of 0.1.1 or earlier has left beside each directory that it had yet to reach.
+//! Also recognises the states of `std.service`, which releases up to 0.1.4 had.
 
 use crate::environment::{Environment, Place};
+use crate::stored::has_variables;
 use pasc_cluster::Plan;
 use pasc_core::storage::directory::has_state;
 use pasc_core::storage::files::{Files, parent};
+use pasc_vm::upgrade::Schema;
 use std::io;
 
 fn mark(environment: &dyn Environment, plan: &Plan, node: usize) -> Place {
@@ -40,4 +43,9 @@ pub(crate) fn unfinished_restore(
         plan.members.nodes[node],
         mark.path.display()
     )))
+}
+
+/// `std.service` replicates only `data`.
+pub(crate) fn uses_std_service(schema: &Schema) -> bool {
+    has_variables(schema, &["data", "last_calls", "call_digest", "next_slot"])
 }

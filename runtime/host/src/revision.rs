@@ -5,9 +5,9 @@
 /// Its number is also the format number of a stored version.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub enum Revision {
-    /// That of `f147907`.
+    /// That of 0.1.0-d.
     SingleCalls = 1,
-    /// That of `7fa589d`.
+    /// That of 0.1.1.
     Batches = 2,
     ErrorCodes = 3,
     GuardedDeploys = 4,

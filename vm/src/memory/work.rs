@@ -46,7 +46,7 @@ pub(crate) struct Work {
     pub(crate) error_place: ErrorPlace,
     /// Why the last attempt of this message failed.
     pub(crate) reason: Vec<u8>,
-    /// Whether memory must be used exactly as in `f147907`; see `Program::keeps_released_layout`.
+    /// Whether memory must be used exactly as in 0.1.0-d; see `Program::keeps_released_layout`.
     pub(crate) keeps_released_layout: bool,
     /// Whether the program has each mark of `program/features.rs`.
     pub(crate) appends_in_attempts: bool,

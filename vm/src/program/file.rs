@@ -10,27 +10,12 @@
 //! A file that reads without an error may still hold a program that no compiler made;
 //! [`crate::program::verify`] judges that.
 
-use super::features::Feature;
-use super::instructions::Opcode;
-use super::marks::Marks;
-use super::natives::Native;
-use super::packing::Form;
 use super::{Program, released};
 
 /// The first bytes of a program file.
 pub const MAGIC: [u8; 4] = *b"PSCB";
 /// The latest version of the format. It changes when the tables or the instruction set change.
 pub const VERSION: u32 = 10;
-/// The latest version for a program that uses only what 0.1.4 has.
-const FORMAT_9: u32 = 9;
-/// The latest version for a program that uses only what 0.1.3 has.
-const FORMAT_8: u32 = 8;
-/// The latest version for a program that uses only what 0.1.2 has. That release must refuse all others; for example, it would mistake the
-/// mark of an open message for a mailbox.
-const FORMAT_7: u32 = 7;
-/// A program without prebuilt constants, migrations or messages in `assert` keeps this version. The members of a service write
-/// their program into their state, so members of different releases must write the same bytes.
-const FORMAT_6: u32 = 6;
 /// The first version with these tables. Later ones have added types, instructions, native functions and prebuilt constants.
 const SAME_TABLES: u32 = 4;
 /// The greatest size of a program file in bytes.
@@ -62,20 +47,7 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     let tables = postcard::to_vec(program).map_err(|_| FileError::Tables)?;
     let mut bytes = Vec::with_capacity(tables.len() + 12);
     bytes.extend(MAGIC);
-    let is_recent = program.calls(Native::FailWith)
-        || program.prebuilt().next().is_some()
-        || program.migrations_record().is_some();
-    let version = if is_after_format_9(program) {
-        VERSION
-    } else if is_after_format_8(program) {
-        FORMAT_9
-    } else if is_after_format_7(program) {
-        FORMAT_8
-    } else if is_recent {
-        FORMAT_7
-    } else {
-        FORMAT_6
-    };
+    let version = released::earliest_format(program).unwrap_or(VERSION);
     bytes.extend(version.to_le_bytes());
     bytes.extend(tables);
     bytes.extend(crc32fast::hash(&bytes).to_le_bytes());
@@ -84,47 +56,6 @@ pub fn write(program: &Program) -> Result<Vec<u8>, FileError> {
     } else {
         Ok(bytes)
     }
-}
-
-fn is_after_format_9(program: &Program) -> bool {
-    let marks = Marks::of(program);
-    let mut natives = program
-        .native_calls()
-        .filter_map(|(_, id)| Native::from_number(id.0));
-    marks.quotes_dates
-        || marks.quotes_by_default
-        || program.has(Feature::ComparesPrefixes)
-        || program.has(Feature::GrowsInBulk)
-        || natives.any(Native::is_after_format_9)
-}
-
-fn is_after_format_8(program: &Program) -> bool {
-    let on_decimals = Opcode::MulDecimal..=Opcode::RoundDecimal;
-    let mut instructions = program.instructions();
-    program.has(Feature::AppendsInAttempts)
-        || program.calls(Native::DecimalIsSmall)
-        || program.calls(Native::DecimalCarry)
-        || instructions.any(|(_, instruction)| on_decimals.contains(&instruction.opcode()))
-}
-
-fn is_after_format_7(program: &Program) -> bool {
-    let marks = Marks::of(program);
-    let is_newer = |opcode| {
-        (Opcode::AddFloat..=Opcode::RoundDecimal).contains(&opcode)
-            || matches!(opcode, Opcode::ListBorrow | Opcode::ListArrange)
-    };
-    let mut opcodes = program
-        .instructions()
-        .map(|(_, instruction)| instruction.opcode());
-    let mut natives = program
-        .native_calls()
-        .filter_map(|(_, id)| Native::from_number(id.0));
-    let mut parts = program.packings.iter().flat_map(|packing| &packing.parts);
-    !marks.open.is_empty()
-        || marks.quotes_decimals
-        || opcodes.any(is_newer)
-        || natives.any(Native::is_after_format_7)
-        || parts.any(|part| matches!(part.form, Form::Int(number) if number.is_float()))
 }
 
 /// The program in a file, also in one from an earlier release.

@@ -351,7 +351,7 @@ impl Program {
         self.calls(natives::Native::MergeFreeMemory)
     }
 
-    /// Whether [`crate::upgrade::keep_released_layout`] has marked it to use memory exactly as `f147907` did.
+    /// Whether [`crate::upgrade::keep_released_layout`] has marked it to use memory exactly as 0.1.0-d did.
     pub(crate) fn keeps_released_layout(&self) -> bool {
         self.lifetime.has_flag(Flag::ReleasedLayout)
     }

@@ -85,12 +85,12 @@ pub fn force_rollback(program: &mut Program) {
     set_flag(program, Flag::ForcesRollback { digest });
 }
 
-/// Makes a program use memory exactly as `f147907` did.
+/// Makes a program use memory exactly as 0.1.0-d did.
 pub fn keep_released_layout(program: &mut Program) {
     set_flag(program, Flag::ReleasedLayout);
 }
 
-/// Makes a program take a state over exactly as `7fa589d` did.
+/// Makes a program take a state over exactly as 0.1.1 did.
 pub fn keep_released_rules(program: &mut Program) {
     let digest = program.digest.unwrap_or(0);
     set_flag(program, Flag::ReleasedRules { digest });

@@ -4,7 +4,7 @@ use super::header::{END, Header, NEEDS_HEADER, OwnLines};
 use super::line;
 use super::source::{Source, active_version};
 use crate::environment::Environment;
-use crate::stored::has_variables;
+use crate::released::uses_std_service;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::progress::Progress;
 use pasc_console::target::Target;
@@ -20,11 +20,6 @@ const BUFFER_BYTES: usize = 1 << 16;
 
 /// Takes a line, and returns whether it wants more.
 type Visit<'v> = &'v mut dyn FnMut(&str) -> Result<bool, Failed>;
-
-/// `std.service` replicates only `data`.
-pub(super) fn uses_std_service(schema: &Schema) -> bool {
-    has_variables(schema, &["data", "last_calls", "call_digest", "next_slot"])
-}
 
 /// Returns the number of lines.
 pub(crate) fn dump(

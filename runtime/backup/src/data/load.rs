@@ -3,7 +3,6 @@
 //! The members of a service must be equal word for word, also if each loads the dump on its own machine. So the key of the hashes and the
 //! random numbers come from a hash of the file's content.
 
-use super::dump::uses_std_service;
 use super::header::Header;
 use super::invalid::Invalid;
 use super::line;
@@ -11,6 +10,7 @@ use super::rehearse::broken_invariants;
 use super::survey::{Survey, each_object};
 use crate::environment::Place;
 use crate::install::Source;
+use crate::released::uses_std_service;
 use crate::twice::Setting;
 use pasc_cluster::Plan;
 use pasc_console::exit::Failed;

@@ -142,7 +142,7 @@ impl<'b> Mail<'b> {
         Some(Mail::with_cursor(body)?.0)
     }
 
-    /// Also returns the cursor for the next call, and whether the caller's cursor is from before a restore. The module of `f147907`
+    /// Also returns the cursor for the next call, and whether the caller's cursor is from before a restore. The module of 0.1.0-d
     /// reports neither.
     pub fn with_cursor(mut body: &'b [u8]) -> Option<(Mail<'b>, Option<(u64, bool)>)> {
         let body = &mut body;

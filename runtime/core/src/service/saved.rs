@@ -120,7 +120,7 @@ impl SavedLog {
     ) -> Result<(), Error> {
         let mut replica = Replica::new(machine, origin)?;
         replica.take_steps();
-        // The module of `f147907` knows neither this message nor restores.
+        // The module of 0.1.0-d knows neither this message nor restores.
         let knows_restores = machine.program().find_message("PascReport").is_some();
         for slot in position(machine)?.. {
             let Some(commands) = self.slots.get(&slot) else {

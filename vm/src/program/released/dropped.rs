@@ -18,9 +18,9 @@ const TIMER: &str = "timer ";
 pub(crate) enum Flag {
     /// The program may go back at any cost.
     ForcesRollback { digest: u64 },
-    /// The program takes a state over exactly as `7fa589d` did.
+    /// The program takes a state over exactly as 0.1.1 did.
     ReleasedRules { digest: u64 },
-    /// The program uses memory exactly as `f147907` did.
+    /// The program uses memory exactly as 0.1.0-d did.
     ReleasedLayout,
     /// The service has no data yet, so only the variables of pasc itself are kept.
     NoData,

@@ -1,8 +1,10 @@
 //! Reads program files of format 2, which the first release wrote. `dropped.rs` has the flags that releases keep among dropped variables.
 
 mod dropped;
+mod formats;
 
 pub(crate) use dropped::Flag;
+pub(crate) use formats::earliest_format;
 
 use super::instructions::{Instruction, Kind, NativeId, Opcode, Word};
 use super::natives::Native;

@@ -59,7 +59,7 @@ messages! {
         /// Sums up calls that the host has run and answered. `unchanged` has the fingerprints of those that changed nothing.
         write PascRanCalls<'b> { gateway: text, unchanged: [int], keyed: [PascKeyed] }
         /// One handler has ended. `results` has its messages, the text of its failure, or the name of a full receiver. `error` is the
-        /// number of its runtime error, or 0. Only the module of `f147907` reads the attempt, which identifies a timer.
+        /// number of its runtime error, or 0. Only the module of 0.1.0-d reads the attempt, which identifies a timer.
         write PascRan<'b> {
             ticket: bytes, outcome: int, changed: int, attempt_at: int, attempt_generation: int, results: bytes, error: int
         }

@@ -15,10 +15,10 @@ use pasc_host::version::Version;
 use pasc_vm::Program;
 use pasc_vm::timer::Setting;
 
-/// Variables of the module of `f147907` that a dump leaves out.
+/// Variables of the module of 0.1.0-d that a dump leaves out.
 pub(crate) const DROPPED_VARIABLES: [&str; 2] = ["pasc_failed", "pasc_mail_order"];
 
-/// The place that `7fa589d` reports for a failed handler. It read the calls from the error's text, which has only the five innermost
+/// The place that 0.1.1 reports for a failed handler. It read the calls from the error's text, which has only the five innermost
 /// and the five outermost. It also took any file whose name begins with `std.` for a part of the standard library.
 pub(crate) fn place_among_shown_calls(
     place: impl Fn(u32) -> String,
@@ -46,7 +46,7 @@ pub(crate) fn ran_without_error(ran: &PascRan) -> Vec<u8> {
     body
 }
 
-/// The `PascAdvance` of `f147907` has two more fields after the time: the last attempt at a timer that failed.
+/// The `PascAdvance` of 0.1.0-d has two more fields after the time: the last attempt at a timer that failed.
 pub(crate) fn failed_attempt(advance: &[u8]) -> Setting {
     let field = |index: usize| {
         advance
@@ -60,12 +60,12 @@ pub(crate) fn failed_attempt(advance: &[u8]) -> Setting {
     }
 }
 
-/// Whether a switch that `f147907` has begun needs no decision, because it converts nothing.
+/// Whether a switch that 0.1.0-d has begun needs no decision, because it converts nothing.
 pub(crate) fn is_certain_switch(old: &Program, new: &Program) -> bool {
     old.schema() == new.schema()
 }
 
-/// A state of `f147907` does not record which programs it has belonged to. This tells the machine, so that it recognises a rollback.
+/// A state of 0.1.0-d does not record which programs it has belonged to. This tells the machine, so that it recognises a rollback.
 /// `earlier` has the latest version first.
 pub(crate) fn note_lineage(machine: &mut Machine, active: &Version, earlier: &[Version]) {
     let oldest_first = earlier.iter().rev().chain([active]);

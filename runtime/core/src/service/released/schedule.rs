@@ -1,4 +1,4 @@
-//! The order of timers while a stored version of `f147907` is active.
+//! The order of timers while a stored version of 0.1.0-d is active.
 //!
 //! A timer whose handler fails is tried again at fixed times after its deadline. Timers fire in order, so the state needs to keep
 //! only the last attempt that failed: whatever is still set and was due before that has failed too.

@@ -39,11 +39,11 @@ const DAMAGED: Damaged = Damaged("the new version of a service");
 /// Who decides whether a switch is committed.
 #[derive(Clone, Copy, PartialEq, Eq, Hash, Debug)]
 pub(crate) enum Rule {
-    /// Nobody has to, because it cannot fail: it is to the first version, or `f147907` has begun it and no variable changes.
+    /// Nobody has to, because it cannot fail: it is to the first version, or 0.1.0-d has begun it and no variable changes.
     Certain = 0,
     /// The leader, through the log.
     Log = 1,
-    /// `f147907` has begun it. That release has no second phase, so one of its members may already have completed the switch.
+    /// 0.1.0-d has begun it. That release has no second phase, so one of its members may already have completed the switch.
     Released = 2,
 }
 
