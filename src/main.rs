@@ -20,7 +20,7 @@ mod tests;
 
 use clap::builder::styling::Styles;
 use clap::error::{ContextKind, ContextValue};
-use clap::{ArgMatches, Args, CommandFactory, FromArgMatches, Parser, Subcommand};
+use clap::{ArgMatches, CommandFactory, FromArgMatches, Parser, Subcommand};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::{output, report};
 use pasc_host::guard::Damaged;
@@ -54,7 +54,10 @@ struct Cli {
 }
 
 /// In the order of the groups in `cli/help.rs`.
+// A run parses its command line once for each side, so only the chosen command builds its options.
+// The doc comment of those options, or of a struct that they flatten, then replaces the one here.
 #[derive(Subcommand)]
+#[command(defer = true)]
 enum Command {
     New(commands::new::NewArgs),
     Check(source::check::CheckArgs),
@@ -70,18 +73,15 @@ enum Command {
     #[cfg(feature = "lsp")]
     Lsp(lsp::command::LspArgs),
     Test(commands::test::TestArgs),
-    /// Generate inputs until an invariant breaks, and print them as a test
     Explore(run::explore::ExploreArgs),
     /// Generate, convert, check, compare and shrink traces
     #[command(subcommand)]
     Trace(run::trace::TraceCommand),
-    /// Simulate a cluster with crashes, partitions, lost messages and bit flips, and report what breaks
     #[cfg(feature = "sim")]
     Sim(sim::SimArgs),
     /// Test a small cluster with every order in which messages can arrive
     #[cfg(feature = "sim")]
     Model(sim::model::ModelArgs),
-    /// Inject faults, such as bit flips, while a program runs, and count their effects
     #[cfg(feature = "inject")]
     Inject(Box<cli::inject::InjectArgs>),
     /// Show which handlers and source lines take the most time
@@ -155,30 +155,17 @@ fn main() -> ExitCode {
                 ended => ended,
             }
         }
-        Err(_) if parse().is_ok() => Err(DAMAGED.into()),
-        Err(error) if error.use_stderr() => refuse(&error),
-        Err(help) => output::print(help.to_string()).map(|()| Code::Done),
+        Err(_) => match cli::help::with_groups(Cli::command()).try_get_matches() {
+            Ok(_) => Err(DAMAGED.into()),
+            Err(error) if error.use_stderr() => refuse(&error),
+            Err(help) => output::print(help.to_string()).map(|()| Code::Done),
+        },
     };
     pasc_console::exit::end(ended.unwrap_or_else(|failed| failed.report()))
 }
 
-/// Parses the command line. A run does so once for each of its sides, so it first tries without building the other commands.
 fn parse() -> Result<(Cli, ArgMatches), clap::Error> {
-    let only_run = || {
-        let run = RunArgs::augment_args(clap::Command::new("run"));
-        Global::augment_args(clap::Command::new("pasc"))
-            .subcommand(run)
-            .try_get_matches()
-    };
-    let matches = match std::env::args_os().nth(1) {
-        Some(command)
-            if command == "run"
-                && let Ok(matches) = only_run() =>
-        {
-            matches
-        }
-        _ => cli::help::with_groups(Cli::command()).try_get_matches()?,
-    };
+    let matches = Cli::command().try_get_matches()?;
     Ok((Cli::from_arg_matches(&matches)?, matches))
 }
 

@@ -13,20 +13,28 @@
     reason = "cargo talks to build scripts by environment and output"
 )]
 
+#[allow(
+    dead_code,
+    unexpected_cfgs,
+    unreachable_pub,
+    reason = "only the labels are needed here"
+)]
+#[path = "src/base/check.rs"]
+mod check;
+
+use check::Check;
 use std::env::var;
 
 /// What can be taken out, besides the checks of `src/base/check.rs`.
 const COUNTERMEASURES: [&str; 2] = ["barriers", "direction"];
-const CHECKS: &str = "src/base/check.rs";
 
 fn main() {
     println!("cargo::rerun-if-changed=build.rs");
-    println!("cargo::rerun-if-changed={CHECKS}");
     println!("cargo::rerun-if-env-changed=PASC_DISPATCH");
     println!("cargo::rerun-if-env-changed=PASC_WITHOUT");
     println!("cargo::rustc-check-cfg=cfg(pasc_threaded, pasc_probe)");
-    let table = std::fs::read_to_string(CHECKS).unwrap_or_default();
-    let names: Vec<&str> = COUNTERMEASURES.into_iter().chain(labels(&table)).collect();
+    let labels = Check::ALL.iter().map(|check| check.label());
+    let names: Vec<&str> = COUNTERMEASURES.into_iter().chain(labels).collect();
     let quoted: Vec<String> = names.iter().map(|name| format!("{name:?}")).collect();
     let quoted = quoted.join(", ");
     println!("cargo::rustc-check-cfg=cfg(pasc_without, values({quoted}))");
@@ -84,14 +92,4 @@ fn can_keep_calls(flag: &str) -> bool {
         | "llvm-args" => true,
         _ => name.starts_with("-Z"),
     }
-}
-
-/// The labels in the table of checks: of each row what stands between the first quotes.
-fn labels(table: &str) -> impl Iterator<Item = &str> {
-    let rows = table
-        .lines()
-        .skip_while(|line| *line != "checks! {")
-        .skip(1);
-    let rows = rows.take_while(|line| *line != "}");
-    rows.filter_map(|row| row.split('"').nth(1))
 }

@@ -13,8 +13,11 @@ const GROUPS: [(&str, &str); 6] = [
 ];
 
 pub(crate) fn with_groups(command: Command) -> Command {
+    // A command gets its description together with its options.
+    let mut built = command.clone().disable_help_subcommand(true);
+    built.build();
     let mut groups: Vec<String> = Vec::new();
-    for shown in command.get_subcommands().filter(|it| !it.is_hide_set()) {
+    for shown in built.get_subcommands().filter(|it| !it.is_hide_set()) {
         let name = shown.get_name();
         groups.extend(
             GROUPS

@@ -68,7 +68,7 @@ Examples:
   Inject every possible fault, which can take minutes:
     pasc inject bank.pasc --trace trace.jsonl";
 
-/// Inject bit flips while a program runs and count their effects
+/// Inject faults, such as bit flips, while a program runs, and count their effects
 ///
 /// Runs the program on the trace once without a fault, as the reference, then again for each fault, and
 /// compares what the process sends and stores. Exits 1 if a fault corrupted data silently.

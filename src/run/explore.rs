@@ -22,6 +22,7 @@ use std::path::{Path, PathBuf};
 /// How many inputs are tried before a trace is generated.
 pub(crate) const INPUTS_BEFORE_TRACE: u64 = 50_000;
 
+/// Generate inputs until an invariant breaks, and print them as a test
 #[derive(Args)]
 pub(crate) struct ExploreArgs {
     /// Program to test

@@ -34,6 +34,7 @@ Examples:
   pasc sim --replay bug/seed-17.toml            repeat the smaller run
   pasc sim shop.pasc --host-faults 1000         flip bits in the code that runs around the machine";
 
+/// Simulate a cluster with crashes, partitions, lost messages and bit flips, and report what breaks
 #[derive(Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct SimArgs {

@@ -2,8 +2,6 @@
 
 use std::error::Error;
 use std::path::Path;
-// A dependency only for its features: see `Cargo.toml`.
-use syn as _;
 
 fn main() -> Result<(), Box<dyn Error>> {
     let folder = if Path::new("errors").is_dir() {
