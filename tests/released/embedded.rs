@@ -30,12 +30,13 @@ async fn open(program: Program, directory: &Path) -> Durable<PayAll, Reply> {
 
 #[tokio::test]
 async fn a_released_directory_opens_and_keeps_new_work_through_a_rescue() {
-    // Only the last two of these releases have stored the slip that was not acknowledged.
+    // The first two of these releases have not stored the slip that was not acknowledged.
     for (release, first_slip) in [
         ("7fa589d", 4),
         ("836a23e", 4),
         ("736e08d", 3),
         ("cbc99bf", 3),
+        ("6ff2be6", 3),
     ] {
         let released = root().join("tests/released").join(release);
         let folder = folder(&format!("embedded_{release}"));

@@ -8,8 +8,9 @@ use pasc_vm::recovery::{RecoverError, Recovery, RecoveryError, Released};
 use pasc_vm::timer::Order;
 use pasc_vm::{Program, frame};
 
-const RELEASES: [&str; 8] = [
+const RELEASES: [&str; 9] = [
     "c1da7af", "02bbb64", "f4d0b75", "f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf",
+    "6ff2be6",
 ];
 const SOURCE: &str = "tests/released/notes.pasc";
 const TRACE: &str = "tests/released/trace.jsonl";

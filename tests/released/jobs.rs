@@ -5,10 +5,15 @@ use std::path::{Path, PathBuf};
 
 const DAY_3: &str = "at,customer,amount\n2024-01-03T09:00:00Z,bob,-1.10\n";
 
-fn released_job(name: &str) -> PathBuf {
+fn copy_of(fixture: &str, name: &str) -> PathBuf {
     let job = folder(name).join("books");
-    copy_folder(&root().join("tests/released/cbc99bf/job"), &job);
+    copy_folder(&root().join("tests/released").join(fixture), &job);
     job
+}
+
+/// A job with a state, but no history.
+fn released_job(name: &str) -> PathBuf {
+    copy_of("cbc99bf/job", name)
 }
 
 fn pasc(job: &Path, line: &str) -> Ran {
@@ -113,4 +118,68 @@ fn a_state_is_the_start_of_its_history() {
         );
         assert_eq!(pasc(&job, "history verify").code, 0);
     }
+}
+
+#[track_caller]
+fn must(job: &Path, line: &str) -> Ran {
+    let ran = pasc(job, line);
+    assert_eq!(ran.code, 0, "{line}: {}", ran.err);
+    ran
+}
+
+#[test]
+fn a_history_with_a_recount_is_verified_and_goes_on() {
+    let job = copy_of("6ff2be6/recounted", "job_recounted");
+    let owed = |ann, bob| format!("customer,amount\nGröße,12.05\nann,{ann}\nbob,{bob}\n");
+    assert_has(
+        &must(&job, "history verify").out,
+        "replayed runs 1 to 2 from an empty state",
+    );
+    assert_has(&run(&job).err, "nothing-new");
+
+    file(&job, "day3.csv", DAY_3);
+    must(&job, "run");
+    assert_eq!(result(&job, "owed.csv"), owed("5.75", "98.90"));
+    assert_eq!(result(&job, "reminders-0003.csv"), "customer\nGröße\n");
+
+    file(
+        &job,
+        "day1.csv",
+        result(&job, "day1.csv").replace("5.50", "7.50"),
+    );
+    must(&job, "run --recount");
+    assert_eq!(result(&job, "owed.csv"), owed("7.75", "98.90"));
+    std::fs::remove_file(job.join("books.state")).unwrap();
+    must(&job, "history rebuild");
+    assert_has(&must(&job, "history verify").out, "replayed runs 1 to 3");
+}
+
+#[test]
+fn a_released_recount_can_be_reversed() {
+    let job = copy_of("6ff2be6/recounted", "job_recount_reversed");
+    must(&job, "history rebuild --entry 2");
+    must(&job, "history verify");
+    assert_has(&must(&job, "dump books.state -").out, "3.75");
+}
+
+#[test]
+fn a_history_with_an_undo_is_verified_and_needs_the_undone_file_again() {
+    let job = copy_of("6ff2be6/undone", "job_undone");
+    assert_has(
+        &must(&job, "history verify").out,
+        "replayed run 1 from an empty state",
+    );
+
+    file(&job, "day3.csv", DAY_3);
+    std::fs::rename(job.join("day2.csv"), job.join("aside")).unwrap();
+    assert_has(&run(&job).err, "missing-file");
+    std::fs::rename(job.join("aside"), job.join("day2.csv")).unwrap();
+    // A result of the undone run is never replaced.
+    std::fs::remove_file(job.join("reminders-0002.csv")).unwrap();
+    must(&job, "run");
+    assert_eq!(
+        result(&job, "owed.csv"),
+        "customer,amount\nGröße,12.05\nann,3.75\nbob,98.90\n"
+    );
+    assert_has(&must(&job, "history verify").out, "replayed runs 1 to 2");
 }

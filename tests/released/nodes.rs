@@ -35,7 +35,7 @@ fn assert_has_the_released_notes(cluster: &str) {
 #[test]
 fn a_node_opens_the_directory_that_a_released_version_left() {
     for release in [
-        "02bbb64", "f4d0b75", "f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf",
+        "02bbb64", "f4d0b75", "f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf", "6ff2be6",
     ] {
         for program in ["notes.pascb", "../notes.pasc"] {
             let folder = folder("node_released");
@@ -49,7 +49,7 @@ fn a_node_opens_the_directory_that_a_released_version_left() {
 #[test]
 fn the_backup_of_a_released_version_is_restored() {
     for release in [
-        "f4d0b75", "f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf",
+        "f4d0b75", "f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf", "6ff2be6",
     ] {
         let folder = folder("backup_released");
         let cluster = released_cluster(&folder, release, "../notes.pasc");
@@ -115,7 +115,9 @@ fn assert_serves_the_released_notes(folder: &Path) {
 
 #[test]
 fn a_released_service_keeps_its_state_timers_and_idempotency_keys() {
-    for release in ["f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf"] {
+    for release in [
+        "f147907", "7fa589d", "836a23e", "736e08d", "cbc99bf", "6ff2be6",
+    ] {
         let folder = folder("served_released");
         let left = root().join(format!("tests/released/{release}/served"));
         copy_folder(&left, &folder.join("notes-data"));
@@ -138,6 +140,7 @@ fn the_backup_of_a_released_service_is_restored() {
         "836a23e/served.backup",
         "736e08d/served.backup",
         "cbc99bf/served.backup",
+        "6ff2be6/served.backup",
     ] {
         assert_restores_the_released_notes(&folder("served_backup_released"), backup);
     }
@@ -150,6 +153,7 @@ fn the_dump_of_a_released_service_is_loaded() {
         "836a23e/served.jsonl",
         "736e08d/served.jsonl",
         "cbc99bf/served.jsonl",
+        "6ff2be6/served.jsonl",
     ] {
         assert_restores_the_released_notes(&folder("served_dump_released"), dump);
     }

@@ -17,6 +17,24 @@ fn test_in(project: &Path, options: &[&str], code: i32) -> String {
     ran.out + &ran.err
 }
 
+#[test]
+fn the_projects_of_the_last_release_pass_as_they_are() {
+    for (name, traces) in [
+        ("shop", "1 trace"),
+        ("orders", "1 trace"),
+        ("bills", "2 traces"),
+    ] {
+        let project = folder(&format!("last_project_{name}"));
+        copy_folder(
+            &root().join("tests/released/6ff2be6/projects").join(name),
+            &project,
+        );
+        let said = test_in(&project, &[], 0);
+        assert_has(&said, &format!("{traces} passed"));
+        assert_has(&said, "1 listing unchanged");
+    }
+}
+
 /// The lines of a listing, apart from those that depend on the code of `std.date`.
 fn without_dates(listing: &str) -> Vec<&str> {
     listing
