@@ -5,7 +5,6 @@ In every mix of versions, each node must take writes, and receive those of the o
 and the elements of large collections."""
 
 import argparse
-import contextlib
 import itertools
 import threading
 import time
@@ -36,8 +35,14 @@ class Writer(threading.Thread):
         for turn in itertools.count():
             if self.done.wait(0.02):
                 return
-            with contextlib.suppress(redis.ConnectionError, redis.TimeoutError):
+            try:
                 self.step(f"{self.name}-{turn}")
+            except (redis.ConnectionError, redis.TimeoutError, redis.exceptions.TryAgainError):
+                continue
+            except redis.ResponseError as error:
+                # A command that is under way while its decider stops may or may not take effect.
+                if "NOREPLICAS" not in str(error):
+                    raise
 
     def step(self, key):
         self.client.set(key, key)
