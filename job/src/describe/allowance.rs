@@ -2,7 +2,7 @@
 
 use crate::read::as_seen;
 use pasc_console::links::resolved;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place, Reach};
 use pasc_traces::near::did_you_mean;
 use std::fmt::{self, Display};
 use std::path::{Path, PathBuf};
@@ -12,27 +12,6 @@ pub struct Allowance {
     pub(crate) cause: Cause,
     /// `FILE` or `FILE:LINE`.
     pub(crate) place: Option<String>,
-}
-
-/// The smallest place for which a cause can be allowed. One doubt of a file must not hide another that nobody has seen.
-#[derive(PartialEq)]
-enum Reach {
-    Line,
-    File,
-    Run,
-}
-
-fn reach(cause: Cause) -> Reach {
-    use Cause::*;
-    match cause {
-        Failed | Refused | Malformed | NoHandler | Late | CaughtLimit | Overlap | ChangedRecord => {
-            Reach::Line
-        }
-        Undelivered | MissingFile | OutdatedResult | NothingNew | NoTime | PendingTimer
-        | InvalidDate | UnlearnedFile | DroppedParameter | ChangedProgram | DroppedEntries
-        | QuietInput | BrokenInvariant | UncheckedInvariant => Reach::Run,
-        _ => Reach::File,
-    }
 }
 
 /// `FILE` for `FILE:LINE`.
@@ -64,7 +43,7 @@ impl Allowance {
                 did_you_mean(name, names())
             ));
         };
-        match reach(cause) {
+        match cause.reach() {
             Reach::Run if place.is_some() => {
                 Err(format!("`{name}` can be allowed only for the whole run"))
             }
@@ -79,12 +58,9 @@ impl Allowance {
     }
 
     pub(crate) fn covers(&self, doubt: &Doubt) -> bool {
-        let is_there = |place: &str| {
-            doubt
-                .text
-                .plain()
-                .strip_prefix(place)
-                .is_some_and(|rest| rest.starts_with([':', ' ']))
+        let is_there = |allowed: &str| {
+            let is_named = |place: &Place| place.file == allowed || place.to_string() == allowed;
+            doubt.place.as_ref().is_some_and(is_named)
         };
         self.cause == doubt.cause && self.place.as_deref().is_none_or(is_there)
     }
@@ -120,7 +96,7 @@ impl Allowance {
 
     /// How to allow this doubt in fewer places, if that is possible.
     pub(crate) fn narrower(cause: Cause) -> &'static str {
-        match reach(cause) {
+        match cause.reach() {
             Reach::Line => "; add `:FILE` or `:FILE:LINE` to the cause to allow it only there",
             Reach::File => "; add `:FILE` to the cause to allow it only there",
             Reach::Run => "",

@@ -3,7 +3,7 @@
 use crate::describe::allowance::Allowance;
 use crate::describe::job::Job;
 use crate::describe::options::DoubtArgs;
-use pasc_console::exit::{Code, Failed};
+use pasc_console::exit::Failed;
 use pasc_console::report::count_grouped;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
@@ -76,26 +76,17 @@ impl Policy {
         if self.allows(doubt) {
             return Ok(());
         }
-        let Doubt { cause, text } = doubt;
-        let (effect, narrower) = (cause.effect(), Allowance::narrower(*cause));
+        let cause = doubt.cause;
+        let (effect, narrower) = (cause.effect(), Allowance::narrower(cause));
         let offer = setting("allow", cause.name());
-        let mut text = phrase!("{}\n   = {} {effect}{narrower}", text, offer);
+        let mut text = phrase!("{}\n   = {} {effect}{narrower}", doubt.text(), offer);
         if let Some(command) = &self.recording {
             text += format!(
                 "\n   = to save it for this test: `{command} --allow {}`",
                 cause.name()
             );
         }
-        Err(Failed::new(code_of(*cause), text))
-    }
-}
-
-/// The exit code of a run that a doubt has failed.
-pub(crate) fn code_of(cause: Cause) -> Code {
-    match cause {
-        Cause::Failed => Code::Runtime,
-        Cause::Refused | Cause::Malformed => Code::Io,
-        _ => Code::Found,
+        Err(Failed::new(cause.code(), text))
     }
 }
 

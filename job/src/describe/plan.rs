@@ -16,7 +16,7 @@ use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
 use pasc_traces::Whose;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase;
 use pasc_traces::phrase::option;
 use pasc_traces::spelling::times;
@@ -206,11 +206,11 @@ fn reading(job: &Job, programs: &[&Program]) -> Result<Reading, Failed> {
     let used = BTreeSet::from_iter(job.files().chain(job.outputs.iter().map(|it| &it.file)));
     let near_misses = job.inputs.iter().flat_map(|input| &input.near_misses);
     let doubts = near_misses.filter(|file| !used.contains(file)).map(|file| {
-        let text = format!(
-            "{} differs from a pattern of the job only in the case of its letters; rename it, or let the pattern match both, as `*.[cC][sS][vV]` does",
-            file.display()
-        );
-        Doubt::new(Cause::OtherCase, text)
+        let name = file.display().to_string();
+        let finding =
+            format!("{name} differs from a pattern of the job only in the case of its letters");
+        Doubt::new(Cause::OtherCase, Place::file(&name), finding)
+            .with_advice("rename it, or let the pattern match both, as `*.[cC][sS][vV]` does")
     });
     Ok(Reading {
         doubts: doubts.collect(),

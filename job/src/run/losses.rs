@@ -1,7 +1,7 @@
 //! The doubts that come from the machines: inputs that commit nothing, caught limits, and invariants at the end.
 
 use super::{Rejection, World, agreed};
-use crate::describe::doubts::code_of;
+
 use crate::describe::plan::Delivery;
 use crate::run::machine::{Process, ended};
 use crate::schedule::limits;
@@ -10,7 +10,7 @@ use pasc_host::guard::Damaged;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::literal::error_text;
 use pasc_traces::phrase;
-use pasc_traces::phrase::Phrase;
+
 use pasc_vm::error::{ErrorCode, Refusal};
 use pasc_vm::extension::observer;
 use pasc_vm::limits::Limits;
@@ -21,7 +21,7 @@ impl World<'_> {
     /// Fails the run, or warns.
     pub fn doubt(&mut self, doubt: &Doubt) -> Result<(), Failed> {
         if agreed(&mut self.sides, "a doubt", |side| side.judge(doubt))? {
-            self.tell(phrase!("warning: {}", doubt.text))?;
+            self.tell(phrase!("warning: {}", doubt.text()))?;
         }
         Ok(())
     }
@@ -47,20 +47,19 @@ impl World<'_> {
     /// Reports a rejection that nobody has expected.
     #[cold]
     pub(super) fn reject(&mut self, rejection: &Rejection, limits: &Limits) -> Result<(), Failed> {
-        let place = self.schedule().place();
         let doubt = match rejection {
             Rejection::Refused(refusal) => {
-                let text = format!("{place}: refused {}: {refusal}", refusal.code());
-                Doubt::new(Cause::Refused, text)
+                let finding = format!("refused {}: {refusal}", refusal.code());
+                self.schedule().doubt(Cause::Refused, finding)
             }
             Rejection::Failed(error) => {
-                let mut text = Phrase::from(format!("{place}: {}", error_text(error)));
-                text += limits::advice(error.code, limits).unwrap_or_default();
+                let doubt = self.schedule().doubt(Cause::Failed, error_text(error));
+                let doubt = doubt.with_hints(limits::hint(error.code, limits));
                 if self.schedule().is_end_of_job() {
                     // No setting accepts this, because the whole report would be missing.
                     return agreed(&mut self.sides, "a doubt", |side| {
                         side.tally.add(Cause::Failed);
-                        Err(Failed::new(Code::Runtime, text.clone()))
+                        Err(Failed::new(Code::Runtime, doubt.text()))
                     });
                 }
                 // Once the state is full, every later record may find it so.
@@ -73,7 +72,7 @@ impl World<'_> {
                         .for_each(|side| side.tally.count(Cause::Failed));
                     return Ok(());
                 }
-                Doubt::new(Cause::Failed, text)
+                doubt
             }
         };
         let is_shown = agreed(&mut self.sides, "a doubt", |side| {
@@ -87,7 +86,7 @@ impl World<'_> {
         let code = if is_allowed {
             Code::Done
         } else {
-            code_of(doubt.cause)
+            doubt.cause.code()
         };
         self.code = self.code.max(code);
         if is_shown {
@@ -96,7 +95,7 @@ impl World<'_> {
             } else {
                 "error"
             };
-            self.tell(phrase!("{severity}: {}", doubt.text))?;
+            self.tell(phrase!("{severity}: {}", doubt.text()))?;
         }
         Ok(())
     }
@@ -107,13 +106,9 @@ impl World<'_> {
         code: ErrorCode,
         limits: &Limits,
     ) -> Result<(), Failed> {
-        let place = self.schedule().place();
-        let advice = limits::advice(code, limits).unwrap_or_default();
-        let text = phrase!(
-            "{place}: an `attempt` skipped its work, because {code}{}",
-            advice
-        );
-        self.doubt(&Doubt::new(Cause::CaughtLimit, text))
+        let finding = format!("an `attempt` skipped its work, because {code}");
+        let doubt = self.schedule().doubt(Cause::CaughtLimit, finding);
+        self.doubt(&doubt.with_hints(limits::hint(code, limits)))
     }
 
     /// The invariants that do not hold now, or cannot be checked even with limits that grow with the state.
@@ -130,8 +125,9 @@ impl World<'_> {
                 let place = format!("{}: at the end of the run", member.whose.own);
                 for invariant in invariants(member.whose.program) {
                     let found = check_invariant(machine, invariant, &limits);
-                    if let Some(doubt) = found.map_err(|failure| ended(&place, &failure))? {
-                        doubts.push(Doubt::new(doubt.cause, phrase!("{place}, {}", doubt.text)));
+                    if let Some(mut doubt) = found.map_err(|failure| ended(&place, &failure))? {
+                        doubt.finding = phrase!("{place}, {}", doubt.finding);
+                        doubts.push(doubt);
                     }
                 }
             }
@@ -146,30 +142,27 @@ pub fn invariants(program: &pasc_vm::Program) -> impl Iterator<Item = HandlerId>
     invariants.map(|(id, _)| id)
 }
 
-/// The text of the doubt has no place yet.
+/// The doubt has no place yet.
 pub fn check_invariant(
     machine: &mut Process,
     invariant: HandlerId,
     limits: &Limits,
 ) -> Result<Option<Doubt>, Failure> {
-    let (cause, problem) = match observer::collect(|| machine.vm.probe(invariant)).0 {
-        Ok((Some(1), _)) => return Ok(None),
-        Ok(_) => (Cause::BrokenInvariant, "does not hold".into()),
-        Err(Failure::Error(error)) => match limits::advice(error.code, limits) {
-            Some(advice) => {
-                let code = error.code;
-                (
-                    Cause::UncheckedInvariant,
-                    phrase!("is no longer checked: {code}{}", advice),
-                )
-            }
-            None => (Cause::BrokenInvariant, phrase!("fails with {error}")),
-        },
-        Err(failure) => return Err(failure),
-    };
     let name = &machine.whose.program.handlers[invariant.0 as usize].name;
-    Ok(Some(Doubt::new(
-        cause,
-        phrase!("the invariant \"{name}\" {}", problem),
-    )))
+    let doubt = |cause, problem: &str| {
+        Doubt::new(cause, None, format!("the invariant \"{name}\" {problem}"))
+    };
+    Ok(match observer::collect(|| machine.vm.probe(invariant)).0 {
+        Ok((Some(1), _)) => None,
+        Ok(_) => Some(doubt(Cause::BrokenInvariant, "does not hold")),
+        Err(Failure::Error(error)) if let Some(hint) = limits::hint(error.code, limits) => {
+            let problem = format!("is no longer checked: {}", error.code);
+            Some(doubt(Cause::UncheckedInvariant, &problem).with_hints([hint]))
+        }
+        Err(Failure::Error(error)) => Some(doubt(
+            Cause::BrokenInvariant,
+            &format!("fails with {error}"),
+        )),
+        Err(failure) => return Err(failure),
+    })
 }

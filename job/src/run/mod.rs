@@ -58,7 +58,7 @@ use pasc_host::config::ModeName;
 use pasc_host::guard::Damaged;
 use pasc_host::sides::{on_second_core, twice};
 use pasc_traces::Problem;
-use pasc_traces::doubt::{Cause, Doubt};
+
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting};
 use pasc_vm::limits::Limits;
@@ -138,7 +138,7 @@ impl<'a> World<'a> {
                 Action::Run { .. } => self.run_input(watcher)?,
                 Action::Try(process) => self.try_known(process as usize)?,
                 Action::Nothing => {}
-                Action::Doubt(doubt) => self.tell(phrase!("warning: {}", doubt.text))?,
+                Action::Doubt(doubt) => self.tell(phrase!("warning: {}", doubt.text()))?,
                 Action::Stop(problem) => return self.stop_reading(*problem),
                 Action::End => break,
             }
@@ -225,7 +225,7 @@ impl<'a> World<'a> {
         }
         let schedule = self.schedule();
         let parser = schedule.feed.parser();
-        if let Problem::Malformed(text) = &problem {
+        if let Problem::Malformed(doubt) = &problem {
             let mut advice = parser.and_then(Parser::advice);
             if schedule.feed.source().options.is_foreign() {
                 advice = Some(phrase!(
@@ -233,12 +233,10 @@ impl<'a> World<'a> {
                     setting("malformed-as", "MESSAGE")
                 ));
             }
-            let mut text = text.clone();
-            if let Some(advice) = advice {
-                text += phrase!("\n   = {}", advice);
-            }
-            text += unconfirmed(parser).unwrap_or_default();
-            let doubt = Doubt::new(Cause::Malformed, text);
+            let doubt = doubt
+                .clone()
+                .with_hints(advice)
+                .with_hints(unconfirmed(parser));
             self.doubt(&doubt)?;
         }
         Err(skippable(problem, self.schedule().feed.parser()))

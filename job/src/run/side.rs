@@ -6,7 +6,7 @@
 use super::stats;
 use crate::books::history::Run;
 use crate::books::state::format::Header;
-use crate::describe::doubts::{Tally, code_of};
+use crate::describe::doubts::Tally;
 use crate::describe::plan::{Delivery, Plan};
 use crate::read::feed::Feed;
 use crate::read::intake::Opener;
@@ -202,8 +202,8 @@ impl<'a> Side<'a> {
 
     #[cold]
     fn doubt_invalid_date(&mut self) {
-        let text = format!("{}: {INVALID_DATE}", self.schedule.place());
-        self.schedule.doubt(Cause::InvalidDate, text);
+        let doubt = self.schedule.doubt(Cause::InvalidDate, INVALID_DATE);
+        self.schedule.raise(doubt);
     }
 
     pub(super) fn prints_changes(&self) -> bool {
@@ -323,7 +323,7 @@ impl<'a> Side<'a> {
         let policy = &self.schedule.plan.policy;
         let causes = losses.filter(|(cause, count)| *count > 0 && !policy.allows_somewhere(*cause));
         causes
-            .map(|(cause, _)| code_of(cause))
+            .map(|(cause, _)| cause.code())
             .fold(Code::Done, Code::max)
     }
 }

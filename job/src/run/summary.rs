@@ -154,7 +154,11 @@ impl World<'_> {
             .extend(side.shown_doubts.iter().map(|doubt| ShownDoubt {
                 cause: doubt.cause.name().to_owned(),
                 allowed: plan.policy.allows(doubt),
-                remark: Remark::of(doubt.text.worded(plan.policy.wording)),
+                remark: Remark {
+                    file: doubt.place.as_ref().map(|place| place.file.clone()),
+                    line: doubt.place.as_ref().and_then(|place| place.line),
+                    message: doubt.text().worded(plan.policy.wording).to_owned(),
+                },
             }));
         Some(summary)
     }

@@ -43,9 +43,12 @@ impl Earlier {
             if dropped > 0 {
                 let rows = count_grouped(dropped as u64, "row");
                 let text = format!(
-                    "each run now fills `{name}` anew from its table, which lacks {rows} that earlier runs have stored; if you still need those, add them to the table"
+                    "each run now fills `{name}` anew from its table, which lacks {rows} that earlier runs have stored"
                 );
-                return Ok(Some(Doubt::new(Cause::DroppedEntries, text)));
+                let advice = "if you still need those, add them to the table";
+                return Ok(Some(
+                    Doubt::new(Cause::DroppedEntries, None, text).with_advice(advice),
+                ));
             }
         }
         Ok(None)

@@ -4,7 +4,7 @@ use super::Schedule;
 use super::next::Phase;
 use crate::describe::plan::Delivery;
 use pasc_console::report::count_grouped;
-use pasc_traces::doubt::Cause;
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting};
 use pasc_traces::spelling::times;
@@ -13,25 +13,27 @@ use pasc_vm::timer::Order;
 impl Schedule<'_> {
     pub(super) fn end(&mut self) {
         if self.is_late_doubtful && self.plan.policy.allows_everywhere(Cause::Late) {
-            self.doubt(Cause::Late, self.timeline.all_late());
+            self.raise(self.timeline.all_late());
         }
         if let Ok(count @ 1..) = u64::try_from(self.undelivered) {
             let messages = count_grouped(count, "message");
-            let text = phrase!(
-                "the trace is replayed exactly, and has no line for {messages} to `self`; add the lines, or remove {} and all lines for timers and from `self`",
+            let finding =
+                format!("the trace is replayed exactly, and has no line for {messages} to `self`");
+            let advice = phrase!(
+                "add the lines, or remove {} and all lines for timers and from `self`",
                 setting("timers", "trace")
             );
-            self.doubt(Cause::Undelivered, text);
+            self.raise(Doubt::new(Cause::Undelivered, None, finding).with_advice(advice));
         }
         if self.plan.reading.is_foreign()
             && !self.plan.keeps_timers
             && let Some(timers) = self.pending_timers()
         {
-            let text = phrase!(
-                "{timers}\n   = do its work in `on end` and `cancel` it there, or let time pass with {}",
+            let hint = phrase!(
+                "do its work in `on end` and `cancel` it there, or let time pass with {}",
                 setting("advance", "DURATION")
             );
-            self.doubt(Cause::PendingTimer, text);
+            self.raise(Doubt::new(Cause::PendingTimer, None, timers).with_hints([hint]));
         }
         self.phase = Phase::Ended;
     }
@@ -54,7 +56,7 @@ impl Schedule<'_> {
     pub(crate) fn notes(&self) -> Vec<Phrase> {
         let mut notes = Vec::new();
         if self.timeline.late > 0 && !self.is_late_doubtful {
-            notes.push(phrase!("note: {}", self.timeline.all_late()));
+            notes.push(phrase!("note: {}", self.timeline.all_late().text()));
         }
         let plan = self.plan;
         let timers = self.waiting_timers() as u64;

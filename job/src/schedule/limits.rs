@@ -41,8 +41,8 @@ pub(crate) fn raise(limits: &mut Limits, name: &str, value: u64) {
     }
 }
 
-/// For the error of a limit: a further line with its value and its setting.
-pub(crate) fn advice(code: ErrorCode, limits: &Limits) -> Option<Phrase> {
+/// For the error of a limit: a hint with its value and its setting.
+pub(crate) fn hint(code: ErrorCode, limits: &Limits) -> Option<Phrase> {
     let name = match code {
         ErrorCode::OutOfFuel => "instructions",
         ErrorCode::ArenaFull => "temporary_words",
@@ -54,7 +54,7 @@ pub(crate) fn advice(code: ErrorCode, limits: &Limits) -> Option<Phrase> {
     };
     let value = grouped(limits.get(name)?);
     Some(phrase!(
-        "\n   = the limit is {value}; {} changes it",
+        "the limit is {value}; {} changes it",
         setting("limit", format!("{name}=NUMBER"))
     ))
 }

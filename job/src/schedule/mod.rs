@@ -20,7 +20,7 @@ use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase::Phrase;
-use pasc_traces::{Problem, Record, Whose};
+use pasc_traces::{Problem, Record, Whose, phrase};
 use pasc_vm::process::Statistics;
 use pasc_vm::program::HandlerKind;
 use recorded::Recorded;
@@ -213,8 +213,16 @@ impl<'a> Schedule<'a> {
 
     /// The next action reports it.
     #[cold]
-    pub(crate) fn doubt(&mut self, cause: Cause, text: impl Into<Phrase>) {
-        self.feed.doubts.push_back(Doubt::new(cause, text));
+    pub(crate) fn raise(&mut self, doubt: Doubt) {
+        self.feed.doubts.push_back(doubt);
+    }
+
+    /// A doubt about the present input.
+    pub(crate) fn doubt(&self, cause: Cause, finding: impl Into<Phrase>) -> Doubt {
+        let words = self.place();
+        let finding = finding.into();
+        let place = (!self.is_ending()).then(|| self.feed.record_place());
+        Doubt::new(cause, place, phrase!("{words}: {}", finding))
     }
 }
 

@@ -148,8 +148,8 @@ impl Schedule<'_> {
     #[cold]
     fn refuse_end(&mut self) -> Action {
         let place = self.feed.place();
-        let text = format!("{place}: a file cannot send the end of the input");
-        self.skip_or_stop(Problem::Malformed(text.into()))
+        let finding = format!("{place}: a file cannot send the end of the input");
+        self.skip_or_stop(Doubt::new(Cause::Malformed, self.feed.record_place(), finding).into())
     }
 
     #[inline]
@@ -204,14 +204,9 @@ impl Schedule<'_> {
     #[cold]
     fn skip_or_stop(&mut self, problem: Problem) -> Action {
         match problem {
-            Problem::Malformed(text)
-                if self
-                    .plan
-                    .policy
-                    .allows(&Doubt::new(Cause::Malformed, text.clone())) =>
-            {
+            Problem::Malformed(doubt) if self.plan.policy.allows(&doubt) => {
                 self.counts.malformed += 1;
-                Action::Doubt(Doubt::new(Cause::Malformed, text).into())
+                Action::Doubt(doubt)
             }
             problem => {
                 self.has_failed = true;
@@ -317,7 +312,7 @@ impl Schedule<'_> {
         let is_doubtful = depends_on_time || breaks_order;
         self.is_late_doubtful |= is_doubtful;
         if is_doubtful && !self.plan.policy.allows_everywhere(Cause::Late) {
-            self.doubt(Cause::Late, self.timeline.last_late(&self.feed));
+            self.raise(self.timeline.last_late(&self.feed));
         }
     }
 

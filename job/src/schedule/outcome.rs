@@ -80,12 +80,12 @@ impl<'a> Schedule<'a> {
 
     #[cold]
     fn doubt_clock(&mut self) {
-        let place = self.place();
-        let text = phrase!(
-            "{place}: the program reads `now`, but no input has a time; name its column with {}",
-            setting("time-field", "COLUMN")
+        let doubt = self.doubt(
+            Cause::NoTime,
+            "the program reads `now`, but no input has a time",
         );
-        self.doubt(Cause::NoTime, text);
+        let advice = phrase!("name its column with {}", setting("time-field", "COLUMN"));
+        self.raise(doubt.with_advice(advice));
     }
 
     /// A false guard is a filter, but a message without any handler is lost.
@@ -101,11 +101,8 @@ impl<'a> Schedule<'a> {
                 Cause::Undelivered
             };
             let name = program.message_name(message);
-            let text = format!(
-                "{}: the program has no handler for `{name}`; add `on {name}`",
-                self.place()
-            );
-            self.doubt(cause, text);
+            let doubt = self.doubt(cause, format!("the program has no handler for `{name}`"));
+            self.raise(doubt.with_advice(format!("add `on {name}`")));
         }
     }
 

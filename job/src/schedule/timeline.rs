@@ -3,6 +3,7 @@
 use crate::describe::plan::Plan;
 use crate::read::feed::{Feed, Position};
 use pasc_console::report::count_grouped;
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::spelling::times;
@@ -92,42 +93,43 @@ impl Timeline {
     }
 
     /// Describes the feed's last record, which is late.
-    pub(super) fn last_late(&self, feed: &Feed) -> Phrase {
+    pub(super) fn last_late(&self, feed: &Feed) -> Doubt {
         let (delay, place) = (times::length(self.last_delay), feed.place());
-        phrase!(
-            "{place}: this record is {delay} older than an earlier one, so it would run at the wrong time{}",
-            self.advice()
-        )
+        let finding = format!(
+            "{place}: this record is {delay} older than an earlier one, so it would run at the wrong time"
+        );
+        Doubt::new(Cause::Late, feed.record_place(), finding).with_hints(self.hint())
     }
 
     /// Describes all late records, after they have run.
-    pub(super) fn all_late(&self) -> Phrase {
+    pub(super) fn all_late(&self) -> Doubt {
         let (delay, place) = &self.latest;
         let (inputs, delay) = (count_grouped(self.late, "input"), times::length(*delay));
-        phrase!(
-            "{inputs} came late and ran at the latest time so far; the longest delay was {delay}, at {place}{}",
-            self.advice()
-        )
+        let finding = format!(
+            "{inputs} came late and ran at the latest time so far; the longest delay was {delay}, at {place}"
+        );
+        Doubt::new(Cause::Late, None, finding).with_hints(self.hint())
     }
 
-    fn advice(&self) -> Phrase {
-        if self.precedes_state && !self.has_gone_back {
-            "\n   = the state has newer records; to count the files in order, take the later runs back with `pasc history undo`".into()
+    fn hint(&self) -> Option<Phrase> {
+        let hint = if self.precedes_state && !self.has_gone_back {
+            "the state has newer records; to count the files in order, take the later runs back with `pasc history undo`".into()
         } else if self.falls > 3 * self.rises {
             phrase!(
-                "\n   = the newest records seem to come first; {} puts them in order",
+                "the newest records seem to come first; {} puts them in order",
                 setting("order", "newest-first")
             )
         } else if self.has_overlap {
             phrase!(
-                "\n   = to merge inputs by time, put them next to each other, and give each an {}, such as {}",
+                "to merge inputs by time, put them next to each other, and give each an {}, such as {}",
                 option("order"),
                 setting("order", "time")
             )
         } else if self.now > self.start || self.falls > 0 {
-            phrase!("\n   = {} sorts the records", setting("order", "time"))
+            phrase!("{} sorts the records", setting("order", "time"))
         } else {
-            Phrase::default()
-        }
+            return None;
+        };
+        Some(hint)
     }
 }

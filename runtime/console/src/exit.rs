@@ -1,5 +1,7 @@
 //! How a command ends: the exit codes, and the failure that carries one.
 
+pub use pasc_traces::Code;
+
 use crate::report::say;
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
@@ -8,32 +10,6 @@ use pasc_traces::{Problem, Unusable, is_from_system, reason};
 use std::fmt::Display;
 use std::io;
 use std::path::Path;
-
-/// How a command ended. When several codes apply, the greatest wins.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
-#[repr(u8)]
-pub enum Code {
-    /// Success.
-    Done = 0,
-    /// A problem was found: an error in a program, a failed test, a violated invariant.
-    Found = 1,
-    /// Wrong arguments.
-    Usage = 2,
-    /// A runtime error in a handler.
-    Runtime = 3,
-    /// Corruption was detected.
-    Trap = 4,
-    /// A file cannot be read or written, or is malformed.
-    Io = 5,
-    /// A limit was reached before the result was known.
-    Undecided = 6,
-}
-
-impl From<Code> for std::process::ExitCode {
-    fn from(code: Code) -> std::process::ExitCode {
-        std::process::ExitCode::from(code as u8)
-    }
-}
 
 /// Why a command ended early.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -141,7 +117,7 @@ impl From<Unusable> for Failed {
 impl From<Problem> for Failed {
     fn from(problem: Problem) -> Failed {
         match problem {
-            Problem::Malformed(text) => Failed::new(Code::Io, text),
+            Problem::Malformed(doubt) => Failed::new(doubt.cause.code(), doubt.text()),
             Problem::Broken(unusable) => unusable.into(),
             Problem::Corrupted(text) => Failed::new(Code::Trap, text),
         }

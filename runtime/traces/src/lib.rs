@@ -8,6 +8,7 @@
 pub mod bounded;
 pub mod bytes;
 pub mod checksums;
+mod code;
 pub mod convert;
 pub mod doubt;
 pub mod dump_line;
@@ -33,6 +34,7 @@ pub mod text;
 pub mod time;
 pub mod unusable;
 
+pub use code::Code;
 pub use phrase::Phrase;
 pub use record::{MAX_TIME, Record, Whose};
 pub use records::objects::Objects;

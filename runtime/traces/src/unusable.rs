@@ -1,5 +1,6 @@
 //! Files that cannot be used, in words for people.
 
+use crate::doubt::{Cause, Doubt, Place};
 use crate::phrase;
 use crate::phrase::{Phrase, option};
 use std::fmt::Display;
@@ -114,8 +115,8 @@ fn described(error: &io::Error) -> Phrase {
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
 pub enum Problem {
     /// This one is malformed; the next may be read.
-    #[error("{}", .0.plain())]
-    Malformed(Phrase),
+    #[error("{}", .0.text())]
+    Malformed(Box<Doubt>),
     /// Nothing further can be read.
     #[error("{0}")]
     Broken(Unusable),
@@ -124,7 +125,17 @@ pub enum Problem {
     Corrupted(String),
 }
 
+impl From<Doubt> for Problem {
+    fn from(doubt: Doubt) -> Problem {
+        Problem::Malformed(Box::new(doubt))
+    }
+}
+
 impl Problem {
+    pub fn malformed(place: Place, finding: impl Into<Phrase>) -> Problem {
+        Doubt::at(Cause::Malformed, place, finding).into()
+    }
+
     /// See [`is_from_system`].
     pub fn is_from_system(&self) -> bool {
         matches!(self, Problem::Broken(why) if why.is_from_system)

@@ -88,7 +88,7 @@ pub(super) fn assert_doubt(files: Files, cause: Cause, part: &str) {
         matches!(&doubts[..], [doubt] if doubt.cause == cause),
         "{part}: {doubts:?}"
     );
-    assert_has(doubts[0].text.plain(), part);
+    assert_has(doubts[0].text().plain(), part);
 }
 
 #[track_caller]

@@ -304,7 +304,7 @@ fn right_exports_hardly_ever_raise_a_doubt() {
         let mut files = files(&[&text]);
         files.options.message = Some(message.to_owned());
         let (_, doubts) = read(files).unwrap();
-        Some(format!("{text}{}\n", doubts.first()?.text))
+        Some(format!("{text}{}\n", doubts.first()?.text()))
     }));
     assert!(
         alarms.len() <= 2,

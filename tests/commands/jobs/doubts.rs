@@ -356,3 +356,21 @@ fn rows_below_the_footer_unlike_the_first_or_without_any_above() {
         );
     }
 }
+
+#[test]
+fn an_allowance_covers_only_the_file_or_line_that_it_names() {
+    let desk = Desk::sums("exact_allowance");
+    desk.set(&format!("{}{OUTPUTS}", INPUT.replace("pay.csv", "may*")));
+    desk.write("may", "who,amount\nann,1\nbob,many\n");
+    for other in ["may 2", "may:3", "may.csv"] {
+        desk.write(other, "who,amount\neve,4\njoe,some\n");
+        let refusal = format!("error: {other}:3: ");
+        desk.fails("run --allow malformed:may", 5, &[&refusal]);
+        desk.remove(other);
+    }
+    desk.fails("run --allow malformed:may:2", 5, &["error: may:3: "]);
+    for allowance in ["may", "may:3", "./may"] {
+        desk.must(&format!("run --allow malformed:{allowance}"));
+        assert_eq!(desk.text("totals.csv"), "who,amount\nann,1.00\n");
+    }
+}

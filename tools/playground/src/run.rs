@@ -144,7 +144,7 @@ impl Settings {
         while !report.is_full() && !report.has_failed {
             let has_ended = replay.advance()?.is_none();
             if let Some(doubt) = replay.doubts.first() {
-                report.add(*input, Kind::Error, doubt.text.to_string());
+                report.add(*input, Kind::Error, doubt.text().to_string());
                 break;
             }
             let schedule = &replay.schedule;

@@ -119,10 +119,14 @@ impl Entry {
             ));
         }
         match serde_json::from_str::<Entry>(text) {
-            Ok(entry) if entry.number == number => Ok(Entry {
-                sha256: sha256.to_owned(),
-                ..entry
-            }),
+            Ok(mut entry) if entry.number == number => {
+                entry.sha256 = sha256.to_owned();
+                entry
+                    .runs
+                    .iter_mut()
+                    .for_each(super::released::name_allowed_files);
+                Ok(entry)
+            }
             _ => Err(damaged()),
         }
     }

@@ -5,6 +5,7 @@
 mod attach;
 pub(crate) mod copies;
 mod entry;
+mod released;
 mod run;
 mod timeline;
 

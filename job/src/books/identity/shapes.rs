@@ -1,7 +1,7 @@
 //! Notices a table that is not shaped like the earlier ones of its input.
 
 use crate::read::Shape;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::spelling::{cited, names::alike};
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
@@ -31,9 +31,9 @@ impl Shapes {
                 let ends = [&earlier.remove(index), shape].map(|it| it.ends_with_break);
                 (ends == [Some(true), Some(false)]).then(|| {
                     let text = format!(
-                        "{file} seems to be cut off, because it ends inside a line, and the file before it did not; export it again"
+                        "{file} seems to be cut off, because it ends inside a line, and the file before it did not"
                     );
-                    Doubt::new(Cause::CutOff, text)
+                    Doubt::new(Cause::CutOff, Place::file(file), text).with_advice("export it again")
                 })
             }
             None => earlier
@@ -53,8 +53,9 @@ fn changed_columns(file: &str, old: &Shape, new: &Shape) -> Doubt {
     let changes = changes.iter().filter(|(_, names)| !names.is_empty());
     let changes = changes.map(|(verb, names)| format!("{verb} {}", names.join(", ")));
     let text = format!(
-        "{file} has other columns than the earlier files of its input: it {}; check that the others still mean the same",
+        "{file} has other columns than the earlier files of its input: it {}",
         Vec::from_iter(changes).join(" and ")
     );
-    Doubt::new(Cause::ChangedColumns, text)
+    Doubt::new(Cause::ChangedColumns, Place::file(file), text)
+        .with_advice("check that the others still mean the same")
 }

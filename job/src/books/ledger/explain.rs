@@ -5,7 +5,7 @@ use crate::books::identity::entries::Earlier;
 use crate::books::identity::{Identity, Origin};
 use crate::describe::doubts::some_of;
 use pasc_console::report::{count_grouped, quoted};
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::literal::literal;
 use pasc_traces::phrase::{Phrase, setting};
 use pasc_traces::{Problem, Unusable, brief, phrase};
@@ -45,7 +45,7 @@ impl Ledger<'_> {
         }
         if identity.scope.is_some() {
             return Some(format!(
-                "\n   = one of the two files is outside the job's present inputs and folders, so its source is unclear; if all records of this file are new, add {}",
+                "one of the two files is outside the job's present inputs and folders, so its source is unclear; if all records of this file are new, add {}",
                 self.count_option(files[1])
             ).into());
         }
@@ -54,45 +54,72 @@ impl Ledger<'_> {
             false => ("input", "input", "job"),
         };
         Some(phrase!(
-            "\n   = if each {part} has its own records, as two accounts do, set {}; if both have exports of the same records, set {}",
+            "if each {part} has its own records, as two accounts do, set {}; if both have exports of the same records, set {}",
             setting("source", separate),
             setting("source", shared)
         ))
     }
 
+    /// A doubt about the second of two records.
+    fn doubt(
+        &self,
+        cause: Cause,
+        [earlier, own]: [Earlier; 2],
+        finding: &str,
+        record: &str,
+    ) -> Doubt {
+        let place = Place {
+            file: self.files[own.file as usize].name.clone(),
+            line: (own.line != 0).then_some(own.line.into()),
+        };
+        let [earlier, own] = [earlier, own].map(|place| self.place(place));
+        Doubt::new(
+            cause,
+            place,
+            format!("{own}: {finding}, from {earlier}{record}"),
+        )
+    }
+
     /// `places` are those of the earlier record and of this one, and `record` describes it.
     pub(crate) fn overlap(&self, identity: &Identity, places: [Earlier; 2], record: &str) -> Doubt {
-        let [earlier, own] = places.map(|it| self.place(it));
-        let mut text = phrase!("{own}: this record was already counted, from {earlier}{record}");
+        let mut doubt = self.doubt(
+            Cause::Overlap,
+            places,
+            "this record was already counted",
+            record,
+        );
         if self.files[places[0].file as usize].is_retracted {
             let option = self.count_option(places[1].file as usize);
-            text += Phrase::from(format!(
-                "\n   = if that file had this file's records by mistake, add {option} once"
+            doubt.hints.push(phrase!(
+                "if that file had this file's records by mistake, add {option} once"
             ));
         }
-        text += self.on_sources(identity, places).unwrap_or_else(|| phrase!(
-            "\n   = if the files overlap, {} leaves out the known records; if a column identifies them, {} also notices a change\
-             \n   = if equal records are separate, such as two equal purchases, set {}",
-            setting("overlap", "skip"),
-            setting("key", "COLUMN"),
-            setting("overlap", "count")
-        ));
-        Doubt::new(Cause::Overlap, text)
+        if let Some(hint) = self.on_sources(identity, places) {
+            return doubt.with_hints([hint]);
+        }
+        doubt.with_hints([
+            phrase!(
+                "if the files overlap, {} leaves out the known records; if a column identifies them, {} also notices a change",
+                setting("overlap", "skip"),
+                setting("key", "COLUMN")
+            ),
+            phrase!("if equal records are separate, such as two equal purchases, set {}", setting("overlap", "count")),
+        ])
     }
 
     pub(crate) fn changed(&self, identity: &Identity, places: [Earlier; 2], record: &str) -> Doubt {
-        let [earlier, own] = places.map(|it| self.place(it));
-        let mut text = phrase!(
-            "{own}: another record with this key was already counted, from {earlier}{record}\n   = the two may also differ in a column that the program does not read"
-        );
-        text += self.on_sources(identity, places).unwrap_or_default();
-        text += phrase!(
-            "\n   = if this corrects that record, correct or remove it in the earlier file, and add `--recount`\
-             \n   = if they are separate, add a column to {}; or if all records of this file are new, add {}",
-            pasc_traces::phrase::option("key"),
-            Phrase::from(self.count_option(places[1].file as usize))
-        );
-        Doubt::new(Cause::ChangedRecord, text)
+        let finding = "another record with this key was already counted";
+        let option = self.count_option(places[1].file as usize);
+        self.doubt(Cause::ChangedRecord, places, finding, record)
+            .with_hints(["the two may also differ in a column that the program does not read"])
+            .with_hints(self.on_sources(identity, places))
+            .with_hints([
+                phrase!("if this corrects that record, correct or remove it in the earlier file, and add `--recount`"),
+                phrase!(
+                    "if they are separate, add a column to {}; or if all records of this file are new, add {option}",
+                    pasc_traces::phrase::option("key")
+                ),
+            ])
     }
 
     fn count_option(&self, file: usize) -> String {
@@ -104,10 +131,13 @@ impl Ledger<'_> {
     }
 
     pub(super) fn duplicate(&self, first: usize) -> Doubt {
-        let (name, first) = (self.present_name(), self.whole(first));
-        let text =
-            format!("{name}: this is the same file as {first}; let the job name it only once");
-        Doubt::new(Cause::DuplicateFile, text)
+        let finding = format!("this is the same file as {}", self.whole(first));
+        Doubt::at(
+            Cause::DuplicateFile,
+            Place::file(self.present_name()),
+            finding,
+        )
+        .with_advice("let the job name it only once")
     }
 
     pub(super) fn copy(&self, earlier: usize) -> Doubt {
@@ -116,19 +146,17 @@ impl Ledger<'_> {
             self.whole(earlier),
             self.count_option(self.own),
         );
-        let text = format!(
-            "{name} has all records of {earlier}, which must not count again; if they are only equal by chance, add {option}"
-        );
-        Doubt::new(Cause::CopiedFile, text)
+        let text = format!("{name} has all records of {earlier}, which must not count again");
+        Doubt::new(Cause::CopiedFile, Place::file(name), text)
+            .with_advice(format!("if they are only equal by chance, add {option}"))
     }
 
     pub(super) fn still_counts(&self, corrected: usize, earlier: Earlier) -> Doubt {
         let name = &self.files[corrected].name;
         let earlier = self.place(earlier);
-        let text = format!(
-            "{name} has lost a record that still counts, from {earlier}; if that record is wrong, correct it there too"
-        );
-        Doubt::new(Cause::ChangedFile, text)
+        let text = format!("{name} has lost a record that still counts, from {earlier}");
+        Doubt::new(Cause::ChangedFile, Place::file(name), text)
+            .with_advice("if that record is wrong, correct it there too")
     }
 
     pub(super) fn copy_in_pipe(&self, earlier: usize) -> Problem {

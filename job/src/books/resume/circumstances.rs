@@ -87,9 +87,10 @@ pub(super) fn dropped_params(job: &Job, state: &Carried) -> Vec<Doubt> {
     let doubt = |(name, [old, _]): (&String, [&String; 2])| {
         let old = brief(old);
         let text = format!(
-            "the parameter `{name}` was {old} in the last run, but this run does not set it; give it again with `--param`, or put it under `[param]` in the job file"
+            "the parameter `{name}` was {old} in the last run, but this run does not set it"
         );
-        Doubt::new(Cause::DroppedParameter, text)
+        Doubt::new(Cause::DroppedParameter, None, text)
+            .with_advice("give it again with `--param`, or put it under `[param]` in the job file")
     };
     changes(state)
         .filter(|(name, _)| is_dropped(name))
@@ -164,8 +165,8 @@ pub(super) fn outdated_results(job: &Job, state: &Carried) -> Option<Doubt> {
         others => format!("{others} and {last} have"),
     };
     let text = format!(
-        "there is nothing new to count, but {subject} changed since run {run}, so its results may be out of date\n   \
-         = if that corrects a mistake, use {recount}{range}"
+        "there is nothing new to count, but {subject} changed since run {run}, so its results may be out of date"
     );
-    Some(Doubt::new(Cause::OutdatedResult, text))
+    let hint = format!("if that corrects a mistake, use {recount}{range}");
+    Some(Doubt::new(Cause::OutdatedResult, None, text).with_hints([hint]))
 }

@@ -306,10 +306,12 @@ impl<'a> Memory<'a> {
                 "a message or a setting such as `key` has changed"
             };
             let text = format!(
-                "{reason}, so pasc must read the counted files again, but these are gone, changed or unreadable: {names}\n   \
-                 = put back those that a new export can overlap with, under any name that the input matches"
+                "{reason}, so pasc must read the counted files again, but these are gone, changed or unreadable: {names}"
             );
-            survey.doubts.push(Doubt::new(Cause::UnlearnedFile, text));
+            let hint = "put back those that a new export can overlap with, under any name that the input matches";
+            survey
+                .doubts
+                .push(Doubt::new(Cause::UnlearnedFile, None, text).with_hints([hint]));
         }
         // A run must save what it has learned from a file that was put back.
         let mut files = self.header.files.iter().zip(&self.files);

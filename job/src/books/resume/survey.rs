@@ -207,16 +207,20 @@ impl Survey {
                 continue;
             }
             let (run, name) = (file.run, shown(Path::new(&file.file), "stdin"));
-            let mut text = format!(
-                "run {run} was taken back, but its file {name} is missing, or has other content; put it back, unless its records must no longer count"
+            let finding = format!(
+                "run {run} was taken back, but its file {name} is missing, or has other content"
             );
+            let mut doubt = Doubt::new(Cause::MissingFile, None, finding)
+                .with_advice("put it back, unless its records must no longer count");
             if history.copies.has(&file.sha256) {
                 let show = history
                     .places
                     .history_command(&format!("show {run} --to FOLDER"));
-                text += &format!("\n   = {show} writes a copy of it");
+                doubt
+                    .hints
+                    .push(format!("{show} writes a copy of it").into());
             }
-            self.doubts.push(Doubt::new(Cause::MissingFile, text));
+            self.doubts.push(doubt);
         }
     }
 
@@ -229,15 +233,21 @@ impl Survey {
         }
         for (input, text) in quiet {
             if input.history.required {
-                let text = format!("{text}; check that its export has arrived");
-                self.doubts.push(Doubt::new(Cause::QuietInput, text));
+                let doubt = Doubt::new(Cause::QuietInput, None, text);
+                self.doubts
+                    .push(doubt.with_advice("check that its export has arrived"));
             } else {
                 self.notes.push(format!("note: {text}"));
             }
         }
         if !self.has_news {
-            let text = "there is nothing new to count, so no file is written; check that the latest export has arrived";
-            self.doubts.push(Doubt::new(Cause::NothingNew, text));
+            let doubt = Doubt::new(
+                Cause::NothingNew,
+                None,
+                "there is nothing new to count, so no file is written",
+            );
+            self.doubts
+                .push(doubt.with_advice("check that the latest export has arrived"));
         }
     }
 }

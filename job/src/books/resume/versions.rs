@@ -10,7 +10,7 @@ use crate::describe::options::files::Overlap;
 use crate::describe::plan::Plan;
 use foldhash::HashMap;
 use pasc_console::exit::{Code, Failed};
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::shown;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
@@ -135,14 +135,14 @@ impl<'a> Counted<'a> {
         } else {
             "put it back as it was, and book the difference in a new file, because the history does not have that run"
         };
-        let text = format!(
-            "{name} has changed since run {run} counted it\n   \
-             = if it corrects that file, {way}\n   \
-             = if each export has this name, set `reuses-name = true` for its input; for a table that every run reads, set `repeats = true`"
-        );
+        let finding = format!("{name} has changed since run {run} counted it");
+        let doubt = Doubt::new(Cause::ChangedFile, Place::file(&name), finding).with_hints([
+&format!("if it corrects that file, {way}"),
+"if each export has this name, set `reuses-name = true` for its input; for a table that every run reads, set `repeats = true`",
+]);
         // Without its earlier records, there is no safe way to go on.
         let learned =
-            (last.learned.as_ref()).ok_or_else(|| Failed::new(Code::Found, text.clone()))?;
+            (last.learned.as_ref()).ok_or_else(|| Failed::new(Code::Found, doubt.text()))?;
         let (digests, _) =
             (self.plan.reading).digests(file.source, &file.path, None, &self.plan.processes())?;
         let present = counts(&digests);
@@ -167,10 +167,7 @@ impl<'a> Counted<'a> {
         let needs_copy = brought < learned.rows || !retracted.is_empty();
         if kept < brought || needs_copy && self.differs_from_copy(file, last, &present, &retracted)
         {
-            return Ok(Comparison::Changed(
-                versions,
-                Doubt::new(Cause::ChangedFile, text),
-            ));
+            return Ok(Comparison::Changed(versions, doubt));
         }
         let now = Learned::of(self.identity(file), &digests);
         Ok(if (now.rows, now.sum) == (learned.rows, learned.sum) {

@@ -6,8 +6,9 @@ use crate::read::intake::way_in;
 use crate::read::{Form, Parser, Step};
 use pasc_console::exit::Failed;
 use pasc_console::report::say;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::Doubt;
 use pasc_traces::phrase;
+use pasc_traces::phrase::Phrase;
 use pasc_traces::phrase::switch;
 use pasc_traces::{Problem, Record, Unusable, Whose, jsonl};
 
@@ -88,7 +89,7 @@ impl<'a> Records<'a> {
         loop {
             let read = self.read_both();
             let malformed = match &read {
-                Err(Problem::Malformed(text)) => Some(Doubt::new(Cause::Malformed, text.clone())),
+                Err(Problem::Malformed(doubt)) => Some(Doubt::clone(doubt)),
                 _ => None,
             };
             let skipped = malformed.filter(|doubt| policy.allows(doubt));
@@ -96,7 +97,7 @@ impl<'a> Records<'a> {
             for doubt in self.doubts.drain(..).chain(skipped) {
                 policy.judge(&doubt)?;
                 if self.tally.add(doubt.cause) {
-                    say(format!("warning: {}", doubt.text.plain()));
+                    say(format!("warning: {}", doubt.text()));
                 }
             }
             if !is_skipped {
@@ -127,16 +128,16 @@ pub fn skippable(problem: Problem, parser: Option<&Parser>) -> Failed {
     let mut failed = Failed::from(problem);
     if can_go_on {
         failed.text += phrase!("; {} goes on after it", switch("skip-malformed"));
-        if let Some(advice) = parser.and_then(Parser::advice) {
-            failed.text += phrase!("\n   = {}", advice);
-        }
     }
-    failed.text += unconfirmed(parser).unwrap_or_default();
+    let advice = parser.filter(|_| can_go_on).and_then(Parser::advice);
+    for hint in advice.into_iter().chain(unconfirmed(parser)) {
+        failed.text += phrase!("\n   = {}", hint);
+    }
     failed
 }
 
 /// What to add to a failure inside a gzip archive.
-pub(crate) fn unconfirmed(parser: Option<&Parser>) -> Option<&'static str> {
+pub(crate) fn unconfirmed(parser: Option<&Parser>) -> Option<Phrase> {
     let is_unconfirmed = parser.is_some_and(|parser| parser.is_unpacking() && parser.records() > 0);
-    is_unconfirmed.then_some("\n   = the checksum at the end of the gzip archive has not confirmed the earlier records, so all results so far are doubtful")
+    is_unconfirmed.then(|| phrase!("the checksum at the end of the gzip archive has not confirmed the earlier records, so all results so far are doubtful"))
 }

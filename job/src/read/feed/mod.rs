@@ -17,7 +17,7 @@ use crate::books::identity::shapes::Shapes;
 use crate::books::ledger::Ledger;
 use crate::read::intake::Opener;
 use crate::read::{Files, FinishedFile, Form, Parser, Remarks, Step};
-use pasc_traces::doubt::Doubt;
+use pasc_traces::doubt::{Doubt, Place};
 use pasc_traces::{Problem, Record, Unusable, Whose, shown};
 use rows::Rows;
 use std::collections::VecDeque;
@@ -363,6 +363,13 @@ impl<'a> Feed<'a> {
         } else {
             format!("{name}:{number}")
         }
+    }
+
+    /// The place of a doubt about the last record.
+    pub fn record_place(&self) -> Place {
+        let (file, number) = self.position();
+        let line = (!self.last.is_binary).then_some(number);
+        Place { file, line }
     }
 
     /// The files of an input that have been read to their end.

@@ -4,7 +4,7 @@ use super::Position;
 use crate::describe::options::files::Order;
 use pasc_console::report::grouped;
 use pasc_traces::Record;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{option, setting};
 use std::cmp::Ordering;
@@ -114,11 +114,11 @@ impl Rows {
             Order::Time => ("newest", "newest-first"),
             Order::NewestFirst => ("oldest", "time"),
         };
-        let text = phrase!(
-            "{name} has its {direction} records first, so those with equal times would run backwards; use {}",
-            setting("order", fitting)
+        let finding = format!(
+            "{name} has its {direction} records first, so those with equal times would run backwards"
         );
-        Some(Doubt::new(Cause::WrongOrder, text))
+        let advice = phrase!("use {}", setting("order", fitting));
+        Some(Doubt::new(Cause::WrongOrder, Place::file(name), finding).with_advice(advice))
     }
 
     pub(super) fn sort(&mut self) {

@@ -6,7 +6,7 @@ mod undated;
 
 use crate::read::records::Scanned;
 use labels::{Label, head};
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting};
 use pasc_traces::plan::Rules;
@@ -95,18 +95,18 @@ pub(crate) fn doubts(rows: &[OddRow], file: &str) -> Vec<Doubt> {
     ];
     let doubt = |(cause, finding)| {
         let row = rows.iter().find(|row| row.cause == cause)?;
-        let (line, advice) = (row.line, row.advice());
-        let mut text = phrase!(
-            "{file}:{line}: this row {finding}, but was read as a record; {}",
-            advice
-        );
+        let finding = format!("this row {finding}, but was read as a record");
+        let mut doubt =
+            Doubt::at(cause, Place::line(file, row.line), finding).with_advice(row.advice());
         // Without this row, its partner at the other end might go unnoticed.
         let is_other = |it: &&OddRow| it.cause == cause && it.setting != row.setting;
         if let Some(last) = rows.iter().rfind(is_other).filter(|_| !row.is_footer) {
             let line = last.line;
-            text += phrase!("\n   = line {line} is such a row too; {}", last.advice());
+            doubt
+                .hints
+                .push(phrase!("line {line} is such a row too; {}", last.advice()));
         }
-        Some(Doubt::new(cause, text))
+        Some(doubt)
     };
     causes.into_iter().filter_map(doubt).collect()
 }

@@ -2,7 +2,7 @@
 
 use super::{FinishedFile, Parser, PresentFile, Shape, Source};
 use crate::read::odd_rows::{self, OddRow};
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase;
 
 /// Bounds the memory of a caller that takes no doubts. All other causes arise only a few times in a file.
@@ -22,11 +22,17 @@ impl Parser<'_> {
 
     pub(super) fn doubt_unknown_type(&mut self) {
         if self.doubts.len() < MAX_WAITING_NO_HANDLER {
-            let text = format!(
-                "{}:{}: the program has no public message for the type {}; declare one with a handler, which may be empty",
-                self.name, self.number, self.messages.last_unknown
+            let finding = format!(
+                "the program has no public message for the type {}",
+                self.messages.last_unknown
             );
-            self.doubts.push_back(Doubt::new(Cause::NoHandler, text));
+            let doubt = Doubt::at(
+                Cause::NoHandler,
+                Place::line(&self.name, self.number),
+                finding,
+            );
+            self.doubts
+                .push_back(doubt.with_advice("declare one with a handler, which may be empty"));
         }
     }
 
@@ -39,10 +45,9 @@ impl Parser<'_> {
         let bytes = self.present.tally.lock().bytes;
         let is_blank = matches!(&self.source, Some(Source::Foreign(records)) if records.is_blank);
         if (bytes == 0 || is_blank) && !self.present.may_be_empty {
-            let text = format!(
-                "{name}: the file is empty; check the program that wrote it, or leave it out"
-            );
-            self.doubts.push_back(Doubt::new(Cause::EmptyFile, text));
+            let doubt = Doubt::at(Cause::EmptyFile, Place::file(name), "the file is empty");
+            self.doubts
+                .push_back(doubt.with_advice("check the program that wrote it, or leave it out"));
         }
         if let Some(Source::Foreign(records)) = &self.source {
             if records.has_checks() {
@@ -57,10 +62,7 @@ impl Parser<'_> {
             self.doubts
                 .extend(odd_rows::doubts(&self.present.odd_rows, name));
             self.doubts.extend(records.doubts_at_end(ends_inside_line));
-            if let Some(text) = self.wrong_encoding(name, records) {
-                self.doubts
-                    .push_back(Doubt::new(Cause::WrongEncoding, text));
-            }
+            self.doubts.extend(self.wrong_encoding(name, records));
             self.doubts
                 .extend(records.escaped_formula(&|column| self.rules[0].is_unused(column)));
             if let Some(cell) = records.decimal_comma() {
@@ -97,11 +99,10 @@ impl Parser<'_> {
                 .digest()
                 .is_none_or(|found| pasc_traces::json::hex(&found) != *expected)
         {
-            let text = format!(
-                "{name}: this is not the result that the run of its part has written; compute that part again"
-            );
+            let finding = "this is not the result that the run of its part has written";
+            let doubt = Doubt::at(Cause::WrongChecksum, Place::file(name), finding);
             self.doubts
-                .push_back(Doubt::new(Cause::WrongChecksum, text));
+                .push_back(doubt.with_advice("compute that part again"));
         }
         self.finished.push(FinishedFile {
             digest: tally.digest(),
@@ -129,9 +130,8 @@ impl PresentFile {
         let tally = self.tally.lock();
         let problem = tally.checks.problem_up_to(line)?;
         self.has_wrong_checksum = true;
-        let text = format!(
-            "{name}: the file fails its checksums: {problem}; to edit such a file on purpose, start from the original, and remove its checks with `pasc verify --print`"
-        );
-        Some(Doubt::new(Cause::WrongChecksum, text))
+        let finding = format!("the file fails its checksums: {problem}");
+        let advice = "to edit such a file on purpose, start from the original, and remove its checks with `pasc verify --print`";
+        Some(Doubt::at(Cause::WrongChecksum, Place::file(name), finding).with_advice(advice))
     }
 }

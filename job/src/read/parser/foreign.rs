@@ -6,6 +6,7 @@ use crate::read::odd_rows::advice_on_malformed;
 use crate::read::records::Malformed;
 use crate::read::records::table::Table;
 use crate::read::stream::Stream;
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option, setting};
 use pasc_traces::record::Record;
@@ -27,7 +28,9 @@ impl Parser<'_> {
         let is_ascii = header.iter().all(|name| name.is_ascii());
         started.map_err(|why| {
             let garbled = self.wrong_encoding(name, &records).filter(|_| !is_ascii);
-            let why = garbled.map_or(why.clone(), |text| phrase!("{}\n   = {}", why, text));
+            let why = garbled.map_or(why.clone(), |doubt| {
+                phrase!("{}\n   = {}", why, doubt.text())
+            });
             Unusable::file(format_args!("{name}:{}", records.line()), why)
         })?;
         let rules = &mut self.rules[0];
@@ -36,20 +39,28 @@ impl Parser<'_> {
         Ok(records)
     }
 
-    pub(super) fn wrong_encoding(&self, name: &str, records: &Records) -> Option<Phrase> {
+    pub(super) fn wrong_encoding(&self, name: &str, records: &Records) -> Option<Doubt> {
         let tally = self.present.tally.lock();
-        let is_wrong = tally.is_unexpected_utf8() && Some(records.encoding()) == tally.encoding;
-        if is_wrong && self.files.options.encoding.is_none() {
-            let (declared, setting) = (records.encoding().name(), setting("encoding", "utf-8"));
-            return Some(phrase!(
-                "{name} declares {declared}, but seems to be UTF-8, which would garble its letters; add {}",
-                setting
-            ));
+        if !tally.is_unexpected_utf8() || Some(records.encoding()) != tally.encoding {
+            return None;
         }
-        is_wrong.then(|| phrase!(
-            "{name} seems to be UTF-8, so {} would garble its letters; remove that setting, or save the file in that encoding or with a byte order mark",
+        let doubt = |finding: Phrase| Doubt::new(Cause::WrongEncoding, Place::file(name), finding);
+        if self.files.options.encoding.is_none() {
+            let declared = records.encoding().name();
+            let finding = phrase!(
+                "{name} declares {declared}, but seems to be UTF-8, which would garble its letters"
+            );
+            return Some(
+                doubt(finding).with_advice(phrase!("add {}", setting("encoding", "utf-8"))),
+            );
+        }
+        let finding = phrase!(
+            "{name} seems to be UTF-8, so {} would garble its letters",
             option("encoding")
-        ))
+        );
+        let advice =
+            "remove that setting, or save the file in that encoding or with a byte order mark";
+        Some(doubt(finding).with_advice(advice))
     }
 
     /// The present file, if it is a table.
@@ -123,13 +134,13 @@ impl Parser<'_> {
                 Ok(Step::Skipped)
             }
             Ok(Some(Err(record))) => {
-                let place = self.place();
-                let problem = match advice {
-                    Some(advice) => phrase!("{place}: {}\n   = {}", advice, record.reason),
-                    None => phrase!("{place}: {}", record.reason),
+                let place = Place::line(&self.name, self.number);
+                let reason = record.reason.clone();
+                let doubt = match advice {
+                    Some(advice) => Doubt::at(Cause::Malformed, place, advice).with_hints([reason]),
+                    None => Doubt::at(Cause::Malformed, place, reason),
                 };
-                self.pass_on(*record, input)
-                    .ok_or(Problem::Malformed(problem))
+                self.pass_on(*record, input).ok_or(doubt.into())
             }
             Ok(None) if records.is_in_footer() => Ok(Step::Skipped),
             Ok(None) => Ok(Step::End),

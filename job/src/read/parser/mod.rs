@@ -18,7 +18,7 @@ use crate::read::odd_rows::{OddRow, OddRows};
 use crate::read::stream::Stream;
 use crate::read::tally::{SharedTally, Tally};
 use pasc_traces::bytes::window::Window;
-use pasc_traces::doubt::Doubt;
+use pasc_traces::doubt::{Doubt, Place};
 use pasc_traces::frames::{self, Frames};
 use pasc_traces::jsonl;
 use pasc_traces::options::Options;
@@ -459,7 +459,8 @@ impl<'p> Parser<'p> {
                 let next = next.map(|record| record.map(|record| (self.receiver(&record), record)));
                 return next.map_err(|problem| match problem {
                     frames::Problem::Malformed(text) => {
-                        Problem::Malformed(format!("{}: {text}", self.place()).into())
+                        let finding = format!("record {}: {text}", self.number);
+                        Problem::malformed(Place::file(&self.name), finding)
                     }
                     frames::Problem::Read(error) => {
                         Problem::Broken(Unusable::read(self.place(), &error))
@@ -476,7 +477,7 @@ impl<'p> Parser<'p> {
             return Ok(None);
         };
         let (name, line) = (&self.name, self.number);
-        let malformed = |text: Phrase| Problem::Malformed(phrase!("{name}:{line}: {}", text));
+        let malformed = |text: Phrase| Problem::malformed(Place::line(name, line), text);
         let index =
             jsonl::receiver_of(&json, &self.processes).map_err(|text| malformed(text.into()))?;
         let object = jsonl::object_of(json, objects.text.as_deref())

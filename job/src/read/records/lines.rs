@@ -3,7 +3,7 @@
 use super::Malformed;
 use super::{Scanned, access_log, text_of};
 use pasc_traces::bytes::window::Window;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::options::Text;
 use pasc_traces::phrase;
 use pasc_traces::phrase::setting;
@@ -69,17 +69,20 @@ impl Lines {
     #[cold]
     fn refuse(&mut self, expected: &str) -> Problem {
         let reason = format!("this is not a line of an access log: expected {expected}");
-        let (name, line, found) = (&self.name, self.line, cited(&self.text));
-        let text = phrase!(
-            "{name}:{line}: {reason} in {found}; {} passes on whole lines",
-            setting("layout", "lines")
-        );
+        let finding = format!("{reason} in {}", cited(&self.text));
+        let advice = phrase!("{} passes on whole lines", setting("layout", "lines"));
         self.malformed = Some(Malformed {
             line: self.line,
             text: self.text.clone().into(),
             reason: reason.into(),
         });
-        Problem::Malformed(text)
+        Doubt::at(
+            Cause::Malformed,
+            Place::line(&self.name, self.line),
+            finding,
+        )
+        .with_advice(advice)
+        .into()
     }
 
     /// Returns false at the end. An empty line is a record, except in a log.
@@ -111,10 +114,10 @@ impl Lines {
         if self.kind != Text::AccessLog || !ends_inside_line || self.text.ends_with('"') {
             return None;
         }
-        let text = format!(
-            "{}:{}: the log seems to be cut off, because its last line has no end; copy it again",
-            self.name, self.line
-        );
-        Some(Doubt::new(Cause::CutOff, text))
+        let finding = "the log seems to be cut off, because its last line has no end";
+        Some(
+            Doubt::at(Cause::CutOff, Place::line(&self.name, self.line), finding)
+                .with_advice("copy it again"),
+        )
     }
 }

@@ -7,7 +7,7 @@ use super::header::Kind;
 use super::{TableOptions, counted};
 use crate::read::odd_rows::is_date;
 use crate::read::odd_rows::labels::{Label, head, words};
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option};
 use pasc_traces::plan::binding::position;
@@ -242,34 +242,47 @@ impl Markers {
     pub(super) fn doubt(&self, file: &str, last_line: u64) -> Option<Doubt> {
         if let Some(footer) = self.footer.as_deref().filter(|_| self.footer_lines == 0) {
             let (name, footer) = (option("footer"), cited(footer));
-            let mut text = phrase!(
-                "{file} seems to be cut off, because it lacks its {} {footer}; export it again",
+            let finding = phrase!(
+                "{file} seems to be cut off, because it lacks its {} {footer}",
                 name
             );
+            let mut advice = phrase!("export it again");
             if let Some(line) = self.lookalike {
-                text += phrase!(
+                advice += phrase!(
                     "; if line {line} is the footer, give {} its whole first cell",
                     name
                 );
             }
-            return Some(Doubt::new(Cause::CutOff, text));
+            return Some(Doubt::new(Cause::CutOff, Place::file(file), finding).with_advice(advice));
         }
-        let text = match (self.lost_line, self.unexplained_lines) {
-            (Some(line), _) => phrase!(
-                "{file}:{line}: the table goes on here, after {} has ended it; leave out subtotals with {} instead, or give each table its own file",
-                option("footer"),
-                option("skip-row")
-            ),
-            (None, 0) => return None,
-            (None, lines) => {
-                let lines = counted(lines, "further line");
-                phrase!(
-                    "{file}: {} ended the table after line {last_line}, and skipped {lines} that could be data; if so, give it a longer text",
+        match (self.lost_line, self.unexplained_lines) {
+            (Some(line), _) => {
+                let finding = phrase!(
+                    "the table goes on here, after {} has ended it",
                     option("footer")
+                );
+                let advice = phrase!(
+                    "leave out subtotals with {} instead, or give each table its own file",
+                    option("skip-row")
+                );
+                Some(
+                    Doubt::at(Cause::SkippedTable, Place::line(file, line), finding)
+                        .with_advice(advice),
                 )
             }
-        };
-        Some(Doubt::new(Cause::SkippedTable, text))
+            (None, 0) => None,
+            (None, lines) => {
+                let lines = counted(lines, "further line");
+                let finding = phrase!(
+                    "{} ended the table after line {last_line}, and skipped {lines} that could be data",
+                    option("footer")
+                );
+                Some(
+                    Doubt::at(Cause::SkippedTable, Place::file(file), finding)
+                        .with_advice("if so, give it a longer text"),
+                )
+            }
+        }
     }
 }
 

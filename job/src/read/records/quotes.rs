@@ -5,8 +5,7 @@
 
 use super::cells::Cells;
 use super::header::Kind;
-use pasc_traces::doubt::{Cause, Doubt};
-use pasc_traces::phrase;
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::spelling::cited;
 
 /// A file raises each doubt only once.
@@ -29,9 +28,11 @@ impl Quotes {
     pub(super) fn note_misquoted(&mut self, cells: &Cells, index: usize, file: &str, line: u64) {
         self.broken.get_or_insert_with(|| {
             let cell = cited(cells.get(index));
-let text = phrase!("{file}:{line}: the cell {cell} goes on after its closing quote, so it was read with its quotes; {}", cells.advice_on_quotes()
+            let finding = format!(
+                "the cell {cell} goes on after its closing quote, so it was read with its quotes"
             );
-            Doubt::new(Cause::BrokenQuotes, text)
+            Doubt::at(Cause::BrokenQuotes, Place::line(file, line), finding)
+                .with_advice(cells.advice_on_quotes())
         });
     }
 
@@ -51,11 +52,11 @@ let text = phrase!("{file}:{line}: the cell {cell} goes on after its closing quo
         if let Some((_, cell)) = candidates.find(|(index, _)| holds_rows(cells, *index, separator))
         {
             let cell = cited(cell);
-            let text = phrase!(
-                "{file}:{line}: the lines of the quoted cell {cell} look like rows, but were read as one value; {}",
-                cells.advice_on_quotes()
+            let finding = format!(
+                "the lines of the quoted cell {cell} look like rows, but were read as one value"
             );
-            self.swallowed = Some(Doubt::new(Cause::RowsInCell, text));
+            let doubt = Doubt::at(Cause::RowsInCell, Place::line(file, line), finding);
+            self.swallowed = Some(doubt.with_advice(cells.advice_on_quotes()));
         }
     }
 

@@ -14,7 +14,7 @@ use crate::write::formulas;
 use memchr::{memchr, memchr2_iter};
 use pasc_traces::bytes::window::Window;
 use pasc_traces::checksums::{self, is_closing};
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, setting, switch};
 use pasc_traces::records::fields::Fields;
@@ -216,9 +216,7 @@ impl Table {
         }
         if let Some(errors) = &self.errors {
             if let Some(reason) = errors.find(&self.cells.under(&self.names)) {
-                let (name, line) = (&self.name, self.line);
-                let text = phrase!("{name}:{line}: {}", reason);
-                return Err(self.refuse(reason, text));
+                return Err(self.refuse(reason.clone(), reason).into());
             }
         } else if !self.cells.is_plain {
             self.check_quotes();
@@ -278,12 +276,18 @@ impl Table {
     pub(super) fn doubt_at_start(&self) -> Option<Doubt> {
         let line = self.layout.skipped_table?;
         let skipped = self.layout.skipped_lines;
-        let (name, header) = (&self.name, skipped + 1);
-        let text = phrase!(
-            "{name}:{line}: rows of a table start here, above the header in line {header}, and were left out; if they are records, move the header to the top, or give each table its own file; if they are only a title, add {}",
+        let header = skipped + 1;
+        let finding = format!(
+            "rows of a table start here, above the header in line {header}, and were left out"
+        );
+        let advice = phrase!(
+            "if they are records, move the header to the top, or give each table its own file; if they are only a title, add {}",
             setting("skip-lines", skipped)
         );
-        Some(Doubt::new(Cause::SkippedTable, text))
+        Some(
+            Doubt::at(Cause::SkippedTable, Place::line(&self.name, line), finding)
+                .with_advice(advice),
+        )
     }
 
     pub(super) fn doubts_at_end(&self) -> Vec<Doubt> {
@@ -316,12 +320,19 @@ impl Table {
                 line,
             ))
         })?;
-        let (name, column) = (&self.name, cited(column));
-        let text = phrase!(
-            "{name}:{line}: a cell of {column} has a `'` in front of a formula's sign, as pasc and spreadsheets write such text; {} removes it",
-            switch("unescape")
+        let column = cited(column);
+        let finding = format!(
+            "a cell of {column} has a `'` in front of a formula's sign, as pasc and spreadsheets write such text"
         );
-        Some(Doubt::new(Cause::EscapedFormula, text))
+        let advice = phrase!("{} removes it", switch("unescape"));
+        Some(
+            Doubt::at(
+                Cause::EscapedFormula,
+                Place::line(&self.name, *line),
+                finding,
+            )
+            .with_advice(advice),
+        )
     }
 
     #[cold]
@@ -369,20 +380,24 @@ impl Table {
             "expected {}, found {found}",
             counted(expected as u64, "cell")
         );
-        let row = self.cells.row();
-        let (name, line, found) = (&self.name, self.line, cited(row));
-        let text = phrase!("{name}:{line}: {reason} in {found}; {}", advice);
-        self.refuse(reason.into(), text)
+        let finding = format!("{reason} in {}", cited(self.cells.row())).into();
+        self.refuse(reason.into(), finding)
+            .with_advice(advice)
+            .into()
     }
 
     #[cold]
-    fn refuse(&mut self, reason: Phrase, text: Phrase) -> Problem {
+    fn refuse(&mut self, reason: Phrase, finding: Phrase) -> Doubt {
         self.malformed = Some(Malformed {
             line: self.line,
             text: self.cells.row().into(),
             reason,
         });
-        Problem::Malformed(text)
+        Doubt::at(
+            Cause::Malformed,
+            Place::line(&self.name, self.line),
+            finding,
+        )
     }
 
     #[inline(never)]

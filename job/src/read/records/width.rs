@@ -6,7 +6,7 @@
 
 use super::TableOptions;
 use super::cells::Cells;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::{Cause, Doubt, Place};
 use pasc_traces::phrase::option;
 use pasc_traces::{Unusable, phrase};
 
@@ -116,9 +116,11 @@ impl Width {
 
     pub(super) fn doubt(&self, file: &str) -> Option<Doubt> {
         let line = self.doubtful_line()?;
-        let text = format!(
-            "{file}:{line}: this row has more cells than the table has columns, so its values may have shifted; a cell that contains the delimiter needs quotes"
-        );
-        Some(Doubt::new(Cause::LongRow, text))
+        let finding =
+            "this row has more cells than the table has columns, so its values may have shifted";
+        Some(
+            Doubt::at(Cause::LongRow, Place::line(file, line), finding)
+                .with_advice("a cell that contains the delimiter needs quotes"),
+        )
     }
 }

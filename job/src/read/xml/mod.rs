@@ -9,6 +9,7 @@ pub use outline::Outline;
 
 use crate::read::records::{Malformed, Scanned};
 use pasc_traces::bytes::window::Window;
+use pasc_traces::doubt::Place;
 use pasc_traces::options::Options;
 use pasc_traces::phrase;
 use pasc_traces::phrase::{Phrase, option, setting};
@@ -174,14 +175,13 @@ impl Xml {
     fn refuse(&mut self, reason: Phrase) -> Problem {
         let mut text = String::new();
         self.tree.write_object(0, &mut text);
-        let (name, line) = (&self.name, self.line);
-        let problem = phrase!("{name}:{line}: {}", reason);
+        let problem = Problem::malformed(Place::line(&self.name, self.line), reason.clone());
         self.malformed = Some(Malformed {
-            line,
+            line: self.line,
             text: text.into(),
             reason,
         });
-        Problem::Malformed(problem)
+        problem
     }
 
     fn fill_tree(&mut self) -> io::Result<bool> {

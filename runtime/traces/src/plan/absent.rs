@@ -3,7 +3,7 @@
 //! A key that a setting calls rare may be absent, unless an unused one looks like a misspelling of it.
 
 use super::{Column, Rules};
-use crate::doubt::{Cause, Doubt};
+use crate::doubt::{Cause, Doubt, Place};
 use crate::phrase;
 use crate::phrase::setting;
 use crate::spelling::{brief_start, cited, names};
@@ -49,20 +49,24 @@ impl Rules {
                 }
             };
             let column_of = format!("{field}={}", brief_start(similar.unwrap_or("COLUMN")));
-            let text = phrase!(
-                "{problem}; check the spelling, or name the column with {}",
+            let advice = phrase!(
+                "check the spelling, or name the column with {}",
                 setting("column", &column_of)
             );
-            doubts.push(Doubt::new(Cause::MissingField, text));
+            doubts.push(
+                Doubt::new(Cause::MissingField, Place::file(file), problem).with_advice(advice),
+            );
         }
         if let Some(first) = absent.first() {
             let fields = crate::brief(&absent.join("`, `"));
-            let text = phrase!(
-                "{file}: no record had `{fields}`; if the key has another name now, give that with {}; if only some files have it, add {}",
+            let finding = format!("no record had `{fields}`");
+            let advice = phrase!(
+                "if the key has another name now, give that with {}; if only some files have it, add {}",
                 setting("column", format!("{first}=KEY")),
                 setting("rare", first)
             );
-            doubts.push(Doubt::new(Cause::AbsentKey, text));
+            doubts
+                .push(Doubt::at(Cause::AbsentKey, Place::file(file), finding).with_advice(advice));
         }
         doubts
     }

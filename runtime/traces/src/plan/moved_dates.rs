@@ -1,7 +1,7 @@
 //! Notices a plain date that is read as a time in a zone east of Greenwich. In UTC it is the day before, so rent moves into January.
 
 use super::{Column, Rules};
-use crate::doubt::{Cause, Doubt};
+use crate::doubt::{Cause, Doubt, Place};
 use crate::phrase;
 use crate::phrase::option;
 use crate::spelling::cited;
@@ -24,9 +24,9 @@ impl Rules {
                 "" => ("now", phrase!("remove {} if the program does not need `now`", option("time-field"))),
                 name => (name, "declare the field as `Date`".into()),
             };
-            let text = phrase!("{file}: `{name}` takes the plain date {date} as midnight in the given zone, which is the day before in UTC; {}, or give the zone only to other fields", advice
-            );
-            Some(Doubt::new(Cause::MovedDate, text))
+            let finding = format!("`{name}` takes the plain date {date} as midnight in the given zone, which is the day before in UTC");
+            let advice = phrase!("{}, or give the zone only to other fields", advice);
+            Some(Doubt::at(Cause::MovedDate, Place::file(file), finding).with_advice(advice))
         });
         doubts.collect()
     }

@@ -3,7 +3,7 @@
 //! With commas between the columns, a point counts as a decimal mark. But quotes let a table have decimal commas as well.
 
 use super::{Column, Rules};
-use crate::doubt::{Cause, Doubt};
+use crate::doubt::{Cause, Doubt, Place};
 use crate::phrase;
 use crate::phrase::setting;
 use crate::spelling::cited;
@@ -37,11 +37,14 @@ impl Rules {
         let mut columns = self.used().map(|(.., column)| column);
         let unclear = columns.find(|column| column.points.get() == Points::Unclear)?;
         let (name, cell) = (&unclear.name, cited(cell));
-        let text = phrase!(
-            "{file}: every point in `{name}` could mark thousands, because {cell} has a decimal comma; add {} or {}",
+        let finding = format!(
+            "every point in `{name}` could mark thousands, because {cell} has a decimal comma"
+        );
+        let advice = phrase!(
+            "add {} or {}",
             setting("decimal-mark", "comma"),
             setting("decimal-mark", "point")
         );
-        Some(Doubt::new(Cause::AmbiguousNumber, text))
+        Some(Doubt::at(Cause::AmbiguousNumber, Place::file(file), finding).with_advice(advice))
     }
 }

@@ -3,7 +3,7 @@
 //! `payeeName` and `Payee Name` differ only in case and in the separators between their words. `A+` and `A-` differ in more, and so do
 //! `pm1_0` and `pm10`. A file that has both probably means different things by them.
 
-use crate::doubt::{Cause, Doubt};
+use crate::doubt::{Cause, Doubt, Place};
 use crate::phrase;
 use crate::phrase::setting;
 use crate::spelling::cited;
@@ -83,11 +83,11 @@ pub struct Clash(RefCell<Option<String>>);
 impl Clash {
     pub(super) fn take_doubt(&self, file: &str) -> Option<Doubt> {
         let problem = self.0.take()?;
-        let text = phrase!(
-            "{file}: {problem}; if they mean different things, read such a value as `text`, or name the exact key with {}",
+        let advice = phrase!(
+            "if they mean different things, read such a value as `text`, or name the exact key with {}",
             setting("column", "FIELD=COLUMN")
         );
-        Some(Doubt::new(Cause::AmbiguousName, text))
+        Some(Doubt::at(Cause::AmbiguousName, Place::file(file), problem).with_advice(advice))
     }
 }
 

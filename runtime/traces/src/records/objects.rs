@@ -5,6 +5,7 @@
 
 use super::scan::Object;
 use crate::bytes::window::{Peek, Window};
+use crate::doubt::Place;
 use crate::notation::parse::{self, SyntaxError};
 use crate::phrase;
 use crate::phrase::Phrase;
@@ -119,7 +120,7 @@ impl Objects {
     pub fn problem(&self, fault: Fault) -> Problem {
         let name = &self.name;
         match fault {
-            Fault::Malformed(line, text) => Problem::Malformed(phrase!("{name}:{line}: {}", text)),
+            Fault::Malformed(line, text) => Problem::malformed(Place::line(name, line), text),
             Fault::Read(error) => {
                 let place = format!("{name}:{}", self.window.line());
                 Problem::Broken(Unusable::read(place, &error))

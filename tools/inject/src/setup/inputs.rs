@@ -4,6 +4,7 @@ use super::workload::WorkloadInput;
 use pasc_job::describe::plan::Plan;
 use pasc_job::run::machine::{Process, Subject};
 use pasc_job::run::replay::{Halt, Replay};
+use pasc_traces::doubt::{Cause, Doubt};
 use pasc_traces::{Problem, Record};
 use pasc_vm::Program;
 use pasc_vm::process::{Failure, Options, StartError};
@@ -36,7 +37,9 @@ pub fn read_inputs(
     let error = |halt| match halt {
         Halt::Trace(problem) => InputError::Trace(problem),
         Halt::Stopped(place, failure) => InputError::Stopped(place, failure),
-        Halt::Other(failed) => InputError::Trace(Problem::Malformed(failed.text)),
+        Halt::Other(failed) => {
+            InputError::Trace(Doubt::new(Cause::Malformed, None, failed.text).into())
+        }
     };
     let mut replay = Replay::open(&plan).map_err(error)?;
     let machine =

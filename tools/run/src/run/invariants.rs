@@ -5,7 +5,7 @@ use super::snapshot::Snapshot;
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
 use pasc_job::run::{World, check_invariant, invariants};
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::Cause;
 use pasc_traces::phrase;
 use pasc_vm::extension::observer;
 use pasc_vm::program::HandlerId;
@@ -79,23 +79,23 @@ impl Invariants {
             let found = check_invariant(machine, invariant, &subject.options.limits);
             *self.costs.entry((process, invariant.0)).or_default() +=
                 machine.vm.instructions_used();
-            let doubt = match found {
+            let mut doubt = match found {
                 Ok(None) => continue,
                 Ok(Some(doubt)) => doubt,
                 Err(failure) => return world.stop_process(&failure),
             };
             let cause = schedule.cause();
             let (place, input) = (&cause.place, schedule.input_text());
-            let text = phrase!("{place}: after {input}, {}", doubt.text);
+            doubt.finding = phrase!("{place}: after {input}, {}", doubt.finding);
             if fails(world, doubt.cause) {
                 let command = snapshot.command("--explain", &cause.selector);
                 return Err(world.violated(phrase!(
                     "{}\n   = {command} shows what this input did",
-                    text
+                    doubt.text()
                 )));
             }
             self.reported.push((process, invariant));
-            world.doubt(&Doubt::new(doubt.cause, text))?;
+            world.doubt(&doubt)?;
         }
         Ok(())
     }
@@ -125,7 +125,7 @@ impl Invariants {
         }
         for doubt in world.final_invariants()? {
             if fails(world, doubt.cause) {
-                return Err(world.violated(doubt.text));
+                return Err(world.violated(doubt.text()));
             }
             world.doubt(&doubt)?;
         }

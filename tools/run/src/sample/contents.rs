@@ -11,6 +11,7 @@ use pasc_job::read::feed::skippable;
 use pasc_job::read::xml::statement;
 use pasc_job::read::{Found, Records};
 use pasc_traces::Problem;
+use pasc_traces::doubt::Place;
 use pasc_traces::options::Options;
 use pasc_traces::plan::path::named;
 use pasc_traces::records::members::{Member, Members, Raw, minified};
@@ -88,7 +89,7 @@ impl Contents {
                 Ok(())
             });
             let located = |text: String| {
-                Problem::Malformed(format!("{}:{}: {text}", path.display(), records.line()).into())
+                Problem::malformed(Place::line(&path.to_string_lossy(), records.line()), text)
             };
             match read.and_then(|added| added.transpose().map_err(located)) {
                 Ok(Some(())) => contents.add_row()?,

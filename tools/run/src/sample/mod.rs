@@ -39,7 +39,7 @@ use pasc_job::run::replay::Replay;
 use pasc_job::run::start_machines;
 use pasc_lang::SourceFile;
 use pasc_traces::Problem;
-use pasc_traces::doubt::{Cause, Doubt};
+use pasc_traces::doubt::Cause;
 use pasc_traces::options::Options;
 use pasc_traces::phrase::{Phrase, Wording};
 use pasc_traces::spelling::cited;
@@ -217,15 +217,21 @@ impl Request<'_> {
         let mut progress = Progress::of("record");
         loop {
             let step = parser.step();
-            while let Some(Doubt { cause, text, .. }) = parser.take_doubt() {
-                sample.doubts.entry(cause).or_insert(text);
+            while let Some(doubt) = parser.take_doubt() {
+                sample
+                    .doubts
+                    .entry(doubt.cause)
+                    .or_insert_with(|| doubt.text());
             }
             match step {
                 Ok(Step::Record(..)) => sample.records += 1,
                 Ok(Step::Skipped) => {}
                 Ok(Step::End) => break,
-                Err(Problem::Malformed(text)) if self.skips_malformed => {
-                    sample.doubts.entry(Cause::Malformed).or_insert(text);
+                Err(Problem::Malformed(doubt)) if self.skips_malformed => {
+                    sample
+                        .doubts
+                        .entry(doubt.cause)
+                        .or_insert_with(|| doubt.text());
                 }
                 Err(problem) => return Err(skippable(problem, Some(&parser))),
             }

@@ -65,9 +65,9 @@ pub fn verify(
         let read = reader.read();
         for doubt in reader.doubts.drain(..) {
             if policy.allows(&doubt) {
-                say(format!("warning: {}", doubt.text));
+                say(format!("warning: {}", doubt.text()));
             } else {
-                findings.report_text(doubt.text.plain())?;
+                findings.report_text(doubt.text().plain())?;
             }
         }
         match read {
@@ -80,7 +80,7 @@ pub fn verify(
                 }
                 last = Some((record.ordinal, record.time));
             }
-            Err(Problem::Malformed(text)) => findings.report_text(text.plain())?,
+            Err(Problem::Malformed(doubt)) => findings.report_text(doubt.text().plain())?,
             Err(problem) => return Err(problem.into()),
         }
     }

@@ -127,7 +127,7 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
     if context.is_sequel && !start.saves_state() && plans[1].delivery != Delivery::Commit {
         let doubts = plans[0].reading.doubts.iter();
         for doubt in doubts.filter(|doubt| doubt.cause == Cause::OutdatedResult) {
-            say(format!("note: {}", doubt.text.plain()));
+            say(format!("note: {}", doubt.text()));
         }
         pasc_job::run::note_success();
         return Ok(Code::Done);

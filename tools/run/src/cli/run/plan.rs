@@ -137,18 +137,15 @@ pub(super) fn doubt_upgrade(start: &Start, plan: &mut Plan) {
     let old = plan.state.as_ref().and_then(Carried::old_program);
     let findings = Findings::new(&schema, old.as_ref(), &plan.subjects[0].program, true);
     let history = plan.state.as_ref().and_then(Carried::recount_command);
-    let advice = history.map_or(String::new(), |recount| {
-        format!("\n   = to count all runs again with this program, use {recount}")
-    });
+    let hint =
+        history.map(|recount| format!("to count all runs again with this program, use {recount}"));
     let doubts = findings
         .errors
         .into_iter()
         .chain(findings.warnings)
         .map(|finding| {
-            Doubt::new(
-                Cause::ChangedProgram,
-                format!("the program has changed since the last run: {finding}{advice}"),
-            )
+            let finding = format!("the program has changed since the last run: {finding}");
+            Doubt::new(Cause::ChangedProgram, None, finding).with_hints(&hint)
         });
     plan.reading.doubts.extend(doubts);
 }

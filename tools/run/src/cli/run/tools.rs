@@ -139,7 +139,7 @@ impl Studied<'_> {
         let inputs = replay.inputs(&mut start_machines(&plan, None)?);
         for doubt in &replay.doubts {
             plan.policy.judge(doubt)?;
-            say(format!("warning: {}", doubt.text));
+            say(format!("warning: {}", doubt.text()));
         }
         let first = &plan.subjects[0];
         let mut options = first.options.clone();

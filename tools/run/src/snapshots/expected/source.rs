@@ -1,6 +1,7 @@
 //! Reads a file of expected outputs: its header, and then one object at a time.
 
 use super::header::Header;
+use pasc_traces::doubt::Place;
 use pasc_traces::{Objects, Problem, Unusable};
 use serde_json::Value as Json;
 use std::fs::File;
@@ -40,9 +41,8 @@ impl Source {
         if self.header.is_none() {
             let first = self.objects.read(&mut self.input)?;
             let header = first.as_ref().map_or(Ok(None), Header::of);
-            let header = header.map_err(|why| {
-                Problem::Malformed(format!("{}:{}: {why}", self.name, self.line()).into())
-            })?;
+            let header = header
+                .map_err(|why| Problem::malformed(Place::line(&self.name, self.line()), why))?;
             self.ahead = first.filter(|_| header.is_none());
             self.header = header;
         }
