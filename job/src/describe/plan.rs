@@ -30,6 +30,8 @@ pub struct Plan {
     pub subjects: Vec<Subject>,
     pub mode: ModeName,
     pub repairs: bool,
+    /// Whether the user has asked for flipped bits. Then a trap is no news, and the other processes go on.
+    pub injects_faults: bool,
     /// The limits that the user has set, which therefore do not grow.
     pub fixed_limits: Vec<String>,
     pub reading: Reading,
@@ -39,6 +41,8 @@ pub struct Plan {
     pub advance_us: u64,
     /// The number of inputs after which the run stops.
     pub until: Option<u64>,
+    /// Whether the run must not start from an empty state without having looked for a saved one.
+    pub needs_state: bool,
     /// The time of the saved state that the first process continues from.
     pub resumed_at: Option<u64>,
     /// Whether a later run would fire the timers that this one leaves.
@@ -85,11 +89,13 @@ impl Plan {
             subjects,
             mode: ModeName::Hardened,
             repairs: false,
+            injects_faults: false,
             fixed_limits: Vec::new(),
             reading: Reading::of_trace(trace),
             timers: None,
             advance_us: 0,
             until: None,
+            needs_state: false,
             resumed_at: None,
             keeps_timers: false,
             state: None,
@@ -141,11 +147,13 @@ impl Plan {
         Ok(Plan {
             mode,
             repairs: job.args.protection.repair && mode != ModeName::Plain,
+            injects_faults: false,
             fixed_limits: Vec::from_iter(args.program.limit.iter().map(|(name, _)| name.clone())),
             timers: (args.schedule.advance.as_ref().map(|_| TimersBy::Auto))
                 .or(args.schedule.timers),
             advance_us: args.schedule.advance.as_deref().map_or(Ok(0), advance_us)?,
             until: args.schedule.until,
+            needs_state: false,
             resumed_at: None,
             keeps_timers: job.state.is_some(),
             state: None,
@@ -177,6 +185,11 @@ impl Plan {
             result.printing.is_aligned = true;
             result.printing.has_checksums = false;
         }
+    }
+
+    /// Whether it has a result or a state to deliver.
+    pub(crate) fn has_files(&self) -> bool {
+        !self.results.is_empty() || self.saves_state()
     }
 
     pub(crate) fn saves_state(&self) -> bool {

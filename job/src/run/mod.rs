@@ -6,19 +6,20 @@
 //! | it commits | each side verifies the CRC of every output, and compares its counts with those of the state |
 //! | it is refused or unhandled | the second side's copy runs too, and must end in the same way |
 //! | text leaves | both sides have printed the same bytes |
-//! | a result replaces its file | the first side's bytes, read back from the file, have the second side's checksum |
-//! | the state replaces its file | the same, with the second side's header and the checksum of the state's second copy |
-//! | a copy or an entry joins the history | the same, with the second side's digest or text |
-//! | the run ends well | both sides have reached the end, and the machine code is unchanged |
+//! | a file changes | both sides have listed that [effect](effects), and each finds its outcome on the disk |
+//! | the run ends well | each side has passed all its [stages](stages), and the machine code is unchanged |
 //!
 //! Most inputs run in a [`batch`] instead, where each side has its own lane.
 //!
 //! In `plain` mode there is only one side. On two cores, the second side takes its steps on the core of lane B. So whatever makes or
 //! copies a side's bytes must run in a batch, in [`agreed`] or in [`twice`].
 
+mod apply;
 mod batch;
 pub mod code_check;
+pub mod effects;
 mod foresight;
+mod invariants;
 mod losses;
 pub mod machine;
 mod prompt;
@@ -29,19 +30,20 @@ mod results;
 mod saving;
 pub(crate) mod shared;
 mod side;
+mod stages;
 mod start;
 mod stats;
 pub mod summary;
 mod tables;
 mod watcher;
 
-pub use losses::{check_invariant, invariants};
+pub use apply::{apply, apply_on};
+pub use invariants::{check_invariant, final_invariants, invariants};
 pub(crate) use repeat::{Outcome, repeat};
-pub use report::{confirm_success, note_success};
+
 pub use start::{run, start_machines};
 pub use watcher::{Rejection, Role, Watcher};
 
-use crate::books::state::commit::Commit;
 use crate::describe::plan::Delivery;
 use crate::read::Parser;
 use crate::read::feed::{skippable, unconfirmed};
@@ -73,8 +75,8 @@ pub struct World<'a> {
     out: prompt::Shared,
     /// One for each result.
     drafts: Vec<Option<Draft>>,
-    /// Set if the run replaces the state of its job.
-    commit: Option<Commit>,
+    /// The draft of the new state, if the run replaces that of its job.
+    lock: Option<Draft>,
     role: Role,
     /// Whether the watcher needs no further input.
     is_answered: bool,
@@ -121,7 +123,9 @@ impl From<Damaged> for Boxed {
 impl<'a> World<'a> {
     /// Hands over one input after the other until the files, or the interest in them, end.
     fn feed(&mut self, watcher: &mut dyn Watcher<'a>) -> Result<(), Failed> {
-        let earlier = self.reset_tables()?;
+        agreed(&mut self.sides, "the state", |side| {
+            side.note_tables(&mut self.machines)
+        })?;
         agreed(&mut self.sides, "the state", |side| {
             side.begin(&mut self.machines)
         })?;
@@ -130,6 +134,9 @@ impl<'a> World<'a> {
         let mut pace = Pace::new().filter(|_| self.can_batch(watcher.role()));
         while !self.is_closed() && !self.is_answered() {
             self.stop_if_interrupted()?;
+            if self.sides.iter().any(Side::has_ignored_failure) {
+                return Err(Damaged("a doubt").into());
+            }
             let action = match &mut pace {
                 Some(pace) => self.run_batch(pace)?,
                 None => self.next_action()?,
@@ -143,20 +150,12 @@ impl<'a> World<'a> {
                 Action::End => break,
             }
         }
-        if !self.role.injects_faults {
-            self.check_all_counts()?;
-        }
-        if self.schedule().is_complete()
-            && let Some(doubt) = self.dropped_entries(&earlier)?
-        {
-            self.doubt(&doubt)?;
-        }
-        // The check reads the state, so it would find a bit that the watcher has flipped.
-        let is_left_to_watcher =
-            self.role.is_test || self.role.is_question || self.role.injects_faults;
-        if !is_left_to_watcher && !self.is_closed() {
-            for doubt in self.final_invariants()? {
-                self.doubt(&doubt)?;
+        if !self.is_closed() {
+            agreed(&mut self.sides, "the final state", |side| {
+                side.examine(&mut self.machines)
+            })?;
+            while let Some(doubt) = agreed(&mut self.sides, "a doubt", Side::next_final_warning)? {
+                self.tell(phrase!("warning: {}", doubt.text()))?;
             }
         }
         watcher.end(self)
@@ -423,7 +422,7 @@ impl<'a> World<'a> {
 
     /// Whether a failure comes from damage that nobody has asked for. Nothing may be printed after that.
     fn is_real_damage(&self, failed: &Failed) -> bool {
-        failed.code == Code::Trap && !self.role.injects_faults
+        failed.code == Code::Trap && !self.schedule().plan.injects_faults
     }
 
     /// A process has failed for good. After `--flip`, the others go on, to show how they cope.

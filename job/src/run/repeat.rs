@@ -29,10 +29,7 @@ pub(crate) fn repeat(plans: &[Plan; 2], image: Option<Image>) -> Result<(Saved, 
     clear_progress();
     fed?;
     agreed(&mut world.sides, "the end of the run", |side| {
-        let schedule = &side.schedule;
-        if !schedule.is_complete() || schedule.has_failed || side.code() != Code::Done {
-            return Err(Damaged("the end of the run").into());
-        }
+        side.require_completion()?;
         side.results
             .iter_mut()
             .chain([&mut side.stdout])

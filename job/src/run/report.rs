@@ -2,38 +2,20 @@
 
 use super::side::Side;
 use super::{Watcher, World, agreed, stats};
+use crate::describe::plan::Delivery;
 use crate::read::Parser;
 use crate::run::code_check;
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::interrupt;
 use pasc_console::report::{clear_progress, say};
 use pasc_host::guard::Damaged;
 use pasc_traces::phrase;
 use pasc_traces::phrase::setting;
-use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 /// If the reader takes longer than this for the last lines, the machine code is checked once more.
 const SLOW_FLUSH: Duration = Duration::from_millis(10);
-
-/// Whether the last run has reached its end. This reaches the exit on another path than the exit code does.
-static HAS_SUCCEEDED: AtomicBool = AtomicBool::new(false);
-
-/// For a command that has reached its end without a run.
-pub fn note_success() {
-    HAS_SUCCEEDED.store(true, Ordering::SeqCst);
-}
-
-/// Keeps a flipped bit from ending the command early with exit code 0.
-pub fn confirm_success(ended: Result<Code, Failed>) -> Result<Code, Failed> {
-    match ended {
-        Ok(Code::Done)
-        | Err(Failed {
-            code: Code::Done, ..
-        }) if !HAS_SUCCEEDED.load(Ordering::SeqCst) => Err(Damaged("the exit code").into()),
-        ended => ended,
-    }
-}
 
 impl<'a> World<'a> {
     /// Delivers the results, and prints the final states, failures and counts. Returns the highest exit code.
@@ -71,13 +53,7 @@ impl<'a> World<'a> {
         {
             failures.push(Damaged("the end of the run").into());
         }
-        if failures.is_empty() {
-            failures.extend(
-                self.confirm_results()
-                    .and_then(|()| self.confirm_state())
-                    .err(),
-            );
-        }
+
         // Each write to a full disk fails in the same way.
         failures.dedup();
         let codes = failures
@@ -88,7 +64,9 @@ impl<'a> World<'a> {
         if failures.iter().any(|failed| self.is_real_damage(failed)) {
             code = Code::Trap;
         }
-        HAS_SUCCEEDED.store(failures.is_empty() && self.has_ended(), Ordering::SeqCst);
+        if failures.is_empty() && code == Code::Done {
+            duties::tick_off_if(Duty::Run, |side| self.is_done_for(side));
+        }
         if !self.is_closed() {
             self.sides[0].tally.notes().for_each(say);
         }
@@ -102,6 +80,18 @@ impl<'a> World<'a> {
             say(self.summary() + &watcher.summary());
         }
         code
+    }
+
+    /// Whether one side finds that the run has done all that it should.
+    fn is_done_for(&self, index: usize) -> bool {
+        let side = self.first_and_last()[index];
+        let may_end_early = side.schedule.plan.delivery == Delivery::Withhold && self.is_answered();
+        let has_printed_all =
+            side.stdout.is_closed_and_empty() && self.out.lock().has_written_all(index);
+        self.is_closed() && !side.schedule.has_failed
+            || side.is_satisfied()
+                && (side.schedule.has_ended() || may_end_early)
+                && has_printed_all
     }
 
     fn has_ended(&self) -> bool {

@@ -1,44 +1,45 @@
 //! Takes the results from the sides to their files, or in a dry run to stdout.
 
-use super::{World, agreed};
-use crate::describe::plan::{Delivery, Plan};
-use crate::run::code_check;
-use crate::run::machine::ended;
+use super::effects::{Commit, NewFile, Streamed};
+use super::machine::ended;
+use super::side::Side;
+use super::{World, agreed, apply, saving};
+use crate::describe::plan::{Delivery, Plan, ResultFile};
 use crate::write::aligned;
-use pasc_console::draft::{Draft, create_folder_of};
-use pasc_console::exit::{Code, Failed};
+use pasc_console::draft::{Destination, Draft, real_disk};
+use pasc_console::duties::{self, Duty};
+use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::report::say;
-use pasc_console::target::whole_file;
 use pasc_host::guard::Damaged;
-use pasc_host::sides::twice;
 use std::io::Write;
 
 const BUFFER_BYTES: usize = 1 << 16;
 
 /// A draft for each result that replaces a file. The others wait in memory until the run has succeeded.
 pub(super) fn drafts(plans: &[Plan; 2]) -> Result<Vec<Option<Draft>>, Failed> {
-    let [wanted, _] = twice("a result", |side| {
+    let [first, second] = twice_with_files("a result", |side| {
         let plan = &plans[side];
-        let is_wanted = plan
-            .results
-            .iter()
-            .map(|result| plan.delivery == Delivery::Commit && !result.is_device());
-        Ok::<_, Failed>(Vec::from_iter(is_wanted))
-    })?;
-    let mut drafts = Vec::new();
-    for (index, is_wanted) in wanted.into_iter().enumerate() {
-        let paths = plans.each_ref().map(|plan| &*plan.results[index].path);
-        let create = || {
-            let result = &plans[0].results[index];
-            result.protect(plans[0].replaces)?;
-            create_folder_of(&result.path)?;
-            let mut draft = Draft::create(paths, false)?;
-            draft.model = result.predecessor.clone();
-            Ok::<_, Failed>(draft)
+        let destination = |result: &ResultFile| {
+            if plan.delivery != Delivery::Commit || result.is_device() {
+                return Ok(None);
+            }
+            result.protect(plan.replaces)?;
+            Ok(Some(result.destination()))
         };
-        drafts.push(is_wanted.then(create).transpose()?);
-    }
-    Ok(drafts)
+        plan.results
+            .iter()
+            .map(destination)
+            .collect::<Result<Vec<_>, _>>()
+    })?;
+    let create =
+        |(first, second): (&Option<Destination>, &Option<Destination>)| match (first, second) {
+            (Some(first), Some(second)) => {
+                Draft::create_with_folder(&real_disk()?, [first, second]).map(Some)
+            }
+            (None, None) => Ok(None),
+            _ => Err(Damaged("a result").into()),
+        };
+    first.iter().zip(&second).map(create).collect()
 }
 
 impl World<'_> {
@@ -80,28 +81,22 @@ impl World<'_> {
 
     /// Hands the results over. The run must have reached its end without a failure.
     pub(super) fn deliver(&mut self) -> Result<(), Failed> {
-        let delivery = agreed(&mut self.sides, "a result", |side| {
+        let (delivery, has_files) = agreed(&mut self.sides, "a result", |side| {
             let code = side.code();
             side.results
                 .iter_mut()
                 .for_each(|result| result.close(code));
             let plan = side.schedule.plan;
-            Ok((
-                plan.delivery,
-                !side.results.is_empty() || plan.saves_state(),
-            ))
+            Ok((plan.delivery, plan.has_files()))
         })?;
         match delivery {
-            (Delivery::Withhold | Delivery::Keep, _) | (_, false) => Ok(()),
-            (Delivery::Print, _) => self.print_results(),
-            (Delivery::Commit, _) => self.commit(),
+            Delivery::Commit if has_files => return self.commit(),
+            Delivery::Print if has_files => self.print_results()?,
+            _ => {}
         }
-    }
-
-    fn take_result(&mut self, index: usize) -> Result<Vec<u8>, Failed> {
-        agreed(&mut self.sides, "a result", |side| {
-            Ok(std::mem::take(&mut side.results[index].printed))
-        })
+        let sides = self.first_and_last();
+        duties::tick_off_if(Duty::Results, |index| sides[index].has_no_results_left());
+        Ok(())
     }
 
     fn print_results(&mut self) -> Result<(), Failed> {
@@ -110,6 +105,9 @@ impl World<'_> {
             agreed(&mut self.sides, "a result", |side| {
                 let (result, channel) =
                     (&side.schedule.plan.results[index], &mut side.results[index]);
+                if side.schedule.plan.delivery != Delivery::Print {
+                    return Err(Damaged("a result").into());
+                }
                 let text = std::mem::take(&mut channel.printed);
                 // A dry run fails where a real one would.
                 if result.printing.packing.can_fail() {
@@ -141,66 +139,48 @@ impl World<'_> {
                 .scrub(0..usize::MAX)
                 .map_err(|failure| ended("the final state", &failure))?;
         }
-        let mut devices = Vec::new();
-        for (index, result) in self.schedule().plan.results.iter().enumerate() {
+        for index in 0..self.drafts.len() {
             self.write_result(index, true)?;
-            match (&mut self.drafts[index], self.sides.last()) {
-                (Some(draft), Some(side)) => {
-                    draft.seal(&side.results[index].sum)?;
-                    result.protect_numbered(&side.results[index].sum)?;
-                }
-                _ => devices.push((index, &result.path)),
-            }
         }
         let saves_state = self
             .sides
             .iter()
             .any(|side| side.schedule.plan.saves_state());
-        if saves_state {
-            self.draft_state()?;
-        }
-        code_check::check()?;
-        self.stop_if_interrupted()?;
-        for (index, path) in devices {
-            whole_file(path, &self.take_result(index)?)?;
-        }
-        for side in &self.sides {
-            let is_written = side.results.iter().all(|result| result.printed.is_empty());
-            let is_sound = !side.schedule.has_failed && side.code() == Code::Done;
-            if !(side.schedule.is_complete() && is_sound && is_written) {
-                return Err(Damaged("the end of the run").into());
+        let concluded = saves_state.then(|| self.conclude()).transpose()?;
+        let concluded = concluded.as_ref();
+        let open = self
+            .drafts
+            .iter_mut()
+            .flatten()
+            .chain(&mut self.lock)
+            .collect();
+        let sides = &mut self.sides;
+        let applied = apply(open, |index| {
+            // In `plain` mode, one side stands for both.
+            let last = sides.len() - 1;
+            let side = &mut sides[index.min(last)];
+            let plan = side.schedule.plan;
+            let mut commit = Commit::default();
+            if plan.saves_state() {
+                let (saved, runs) = concluded.ok_or(Damaged("the new state"))?;
+                commit = saving::commit(plan, &runs[index], saved.of_side(index))?;
             }
-        }
-        self.drafts.iter().flatten().try_for_each(Draft::install)?;
-        if saves_state {
-            self.install_state()?;
-        }
-        Ok(())
-    }
-
-    /// Asks the file system whether each result is in place, because a flipped bit can skip any step that led there.
-    pub(super) fn confirm_results(&self) -> Result<(), Failed> {
-        for plan in self.sides.iter().map(|side| side.schedule.plan) {
-            for (index, result) in plan.results.iter().enumerate() {
-                let is_in_place = match self.drafts.get(index) {
-                    Some(Some(draft)) => draft.is_installed()?,
-                    _ => plan.delivery != Delivery::Commit || result.is_device(),
-                };
-                if !is_in_place {
-                    return Err(Damaged("a result").into());
-                }
-            }
-        }
-        Ok(())
+            side.add_results(&mut commit)?;
+            Ok(commit.effects(Duty::Results))
+        });
+        applied.map_err(|failed| match failed.code {
+            Code::Undecided => self.interrupted(),
+            _ => failed,
+        })
     }
 
     /// Says which files are new.
     pub(super) fn report_results(&self) {
         let names = |is_new: bool| {
             let drafts = self.drafts.iter().flatten();
-            let drafts = drafts.chain(self.commit.as_ref().map(|commit| &commit.state));
+            let drafts = drafts.chain(&self.lock);
             let drafts = drafts.filter(|draft| draft.is_installed() == Ok(is_new));
-            Vec::from_iter(drafts.map(|draft| draft.shown.as_str())).join(", ")
+            Vec::from_iter(drafts.map(|draft| draft.path().to_string_lossy())).join(", ")
         };
         match (names(true).as_str(), names(false).as_str()) {
             ("", "") => {}
@@ -209,6 +189,45 @@ impl World<'_> {
             (new, old) => say(format!(
                 "note: wrote {new}, but not {old}; run the command again to finish"
             )),
+        }
+    }
+}
+
+impl Side<'_> {
+    /// A result that has no draft is still in memory.
+    fn add_results(&self, commit: &mut Commit) -> Result<(), Failed> {
+        self.require_completion()?;
+        let plan = self.schedule.plan;
+        if plan.delivery != Delivery::Commit {
+            return Err(Damaged("a result").into());
+        }
+        for (result, channel) in plan.results.iter().zip(&self.results) {
+            if !channel.packer.is_finished() {
+                return Err(Damaged("a result").into());
+            }
+            if result.is_device() {
+                commit
+                    .devices
+                    .push((result.path.clone(), channel.printed.clone()));
+                continue;
+            }
+            let mut sum = channel.sum.clone();
+            sum.add(&channel.printed);
+            result.protect_numbered(&sum)?;
+            commit
+                .results
+                .push(NewFile::new(result.destination(), Streamed(sum)));
+        }
+        Ok(())
+    }
+
+    /// Whether a run that commits nothing has printed what it should.
+    fn has_no_results_left(&self) -> bool {
+        let plan = self.schedule.plan;
+        match plan.delivery {
+            Delivery::Commit => !plan.has_files(),
+            Delivery::Print => self.results.iter().all(|result| result.printed.is_empty()),
+            Delivery::Withhold | Delivery::Keep => true,
         }
     }
 }

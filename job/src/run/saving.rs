@@ -1,10 +1,11 @@
-//! Takes the state that a run leaves out of its machine, and commits it with an entry of the history.
+//! Takes the state that a run leaves out of its machine, and describes its commit.
 
 use super::World;
+use super::effects::Commit;
 use crate::books::history::{Action, Run};
-use crate::books::state::commit::Durability;
-use crate::books::state::saved::Saved;
+use crate::books::state::saved::{NewState, Saved};
 use crate::describe::doubts::some_of;
+use crate::describe::plan::Plan;
 use crate::run::machine::ended;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::count_grouped;
@@ -47,53 +48,20 @@ impl World<'_> {
         }
         Ok((saved, runs))
     }
+}
 
-    /// Writes the history, and the draft of the new state.
-    pub(super) fn draft_state(&mut self) -> Result<(), Failed> {
-        let (mut saved, runs) = self.conclude()?;
-        let [first, last] = self
-            .schedules()
-            .map(|schedule| schedule.plan.state.as_ref()?.history.as_ref());
-        let histories = [first.ok_or(DAMAGED)?, last.ok_or(DAMAGED)?];
-        let entries = [0, 1].map(|side| {
-            let run = &runs[side];
-            let mut entry =
-                histories[side].next_entry(Action::Run, summary(run), &run.time, run.number - 1);
-            entry.runs = vec![run.clone()];
-            entry.missing = None;
-            entry
-        });
-        self.commit
-            .as_mut()
-            .ok_or(DAMAGED)?
-            .add(histories, entries, &mut saved)
-    }
-
-    /// The last step of a run.
-    pub(super) fn install_state(&self) -> Result<(), Failed> {
-        // A flipped bit can skip any step that led here, and a rerun would not make up for it.
-        self.confirm_results()?;
-        let commit = self
-            .commit
-            .as_ref()
-            .filter(|commit| commit.has_entry())
-            .ok_or(DAMAGED)?;
-        commit.state.install()?;
-        commit.finish(Durability::Synced)
-    }
-
-    /// Asks the file system whether the state is in place, if any side has meant to save it.
-    pub(super) fn confirm_state(&self) -> Result<(), Failed> {
-        let is_wanted = self
-            .sides
-            .iter()
-            .any(|side| side.schedule.plan.saves_state());
-        match &self.commit {
-            Some(commit) if commit.is_finished()? => Ok(()),
-            _ if is_wanted => Err(DAMAGED.into()),
-            _ => Ok(()),
-        }
-    }
+/// One side's commit of the state that a run has left.
+pub(super) fn commit<'a>(
+    plan: &'a Plan,
+    run: &Run,
+    state: NewState<'a>,
+) -> Result<Commit<'a>, Failed> {
+    let history = plan.state.as_ref().and_then(|state| state.history.as_ref());
+    let history = history.ok_or(DAMAGED)?;
+    let mut entry = history.next_entry(Action::Run, summary(run), &run.time, run.number - 1);
+    entry.runs = vec![run.clone()];
+    entry.missing = None;
+    history.commit(&entry, state)
 }
 
 fn summary(run: &Run) -> String {

@@ -3,6 +3,7 @@
 //! A hardened run has two sides, which share no variable. Each has its own plan, feed, schedule and printers. A side only proposes actions
 //! and text, and the [world](super) carries out what both have proposed.
 
+use super::stages::Stage;
 use super::stats;
 use crate::books::history::Run;
 use crate::books::state::format::Header;
@@ -17,7 +18,6 @@ use crate::write::{INVALID_DATE, Packer, has_invalid_date_in};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::sum::Sum;
 use pasc_host::guard::Damaged;
-use pasc_host::timers::Timers;
 use pasc_traces::Whose;
 use pasc_traces::checksums::Stamper;
 use pasc_traces::doubt::{Cause, Doubt};
@@ -84,6 +84,10 @@ impl<'a> Channel<'a> {
         Ok(has_invalid_date)
     }
 
+    pub(super) fn is_closed_and_empty(&self) -> bool {
+        self.stamper.is_none() && self.printed.is_empty()
+    }
+
     /// Prints the closing line of `--checksums`.
     pub(super) fn close(&mut self, code: Code) {
         if let Some(stamper) = self.stamper.take() {
@@ -96,6 +100,7 @@ impl<'a> Channel<'a> {
 #[repr(align(128))]
 pub(super) struct Side<'a> {
     pub(super) schedule: Schedule<'a>,
+    pub(super) stage: Stage,
     pub(super) tally: Tally,
     pub(super) shown_doubts: Vec<Doubt>,
     pub(super) stdout: Channel<'a>,
@@ -128,26 +133,12 @@ impl<'a> Side<'a> {
             results: results.collect::<Result<_, _>>()?,
             shown: vec![None; all.len()],
             schedule: Schedule::new(plan, Feed::open(&plan.reading, all, open)?),
+            stage: Stage::Opened,
             tally: Tally::default(),
             shown_doubts: Vec::new(),
             withheld: Vec::new(),
             messages: has_state.then(Sha256::new),
         })
-    }
-
-    /// Takes over the timers of a saved state, and prints the first state.
-    pub(super) fn begin(&mut self, machines: &mut Machines) -> Result<(), Failed> {
-        if self.schedule.plan.resumed_at.is_some() {
-            let armed = machines[0]
-                .vm
-                .armed_timers()
-                .map_err(|failure| ended("reading the state", &failure))?;
-            self.schedule.members[0].timers = Timers::new(&armed);
-        }
-        if self.schedule.plan.state.is_some() {
-            self.schedule.check_counts(0, machines)?;
-        }
-        self.print_changes(machines)
     }
 
     /// A doubt is an action only if it is to be shown as a warning.
@@ -166,7 +157,9 @@ impl<'a> Side<'a> {
         if is_shown || !self.schedule.plan.policy.allows(doubt) {
             self.shown_doubts.push(doubt.clone());
         }
-        self.schedule.plan.policy.judge(doubt)?;
+        let judged = self.schedule.plan.policy.judge(doubt);
+        self.schedule.has_failed |= judged.is_err();
+        judged?;
         Ok(is_shown)
     }
 

@@ -69,7 +69,7 @@ pub(super) fn open<'a>(
         machines: machines.map_err(worded)?,
         out,
         drafts,
-        commit: start.commit,
+        lock: start.lock,
         role: Role::default(),
         is_answered: false,
         was_full: false,

@@ -115,9 +115,9 @@ impl World<'_> {
             ..Summary::default()
         };
         let is_saved = self
-            .commit
+            .lock
             .as_ref()
-            .is_some_and(|it| it.state.is_installed() == Ok(true));
+            .is_some_and(|state| state.is_installed() == Ok(true));
         summary.run = plan
             .state
             .as_ref()

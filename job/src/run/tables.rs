@@ -1,11 +1,10 @@
 //! Gives the variables of repeated tables their initial values, so that a table does not pile up.
 
-use super::World;
 use crate::describe::plan::Plan;
 use crate::run::machine::{Process, ended};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::count_grouped;
-use pasc_host::guard::Damaged;
+
 use pasc_traces::doubt::{Cause, Doubt};
 use pasc_vm::Value;
 use std::collections::BTreeSet;
@@ -26,7 +25,7 @@ fn entries(machine: &mut Process, name: &str) -> Result<BTreeSet<Value>, Failed>
 }
 
 impl Earlier {
-    fn read(plan: &Plan, machine: &mut Process) -> Result<Earlier, Failed> {
+    pub(super) fn read(plan: &Plan, machine: &mut Process) -> Result<Earlier, Failed> {
         let program = &plan.subjects[0].program;
         let state = plan.state.iter().filter(|it| it.old.setup.is_none());
         let variables = state.flat_map(|it| &it.table_variables).map(|index| {
@@ -37,7 +36,7 @@ impl Earlier {
     }
 
     /// After the run: the entries that the tables have not brought back.
-    fn doubt(&self, machine: &mut Process) -> Result<Option<Doubt>, Failed> {
+    pub(super) fn doubt(&self, machine: &mut Process) -> Result<Option<Doubt>, Failed> {
         for (name, earlier) in &self.0 {
             let dropped = earlier.difference(&entries(machine, name)?).count();
             if dropped > 0 {
@@ -55,34 +54,15 @@ impl Earlier {
     }
 }
 
-impl World<'_> {
-    /// Each side does this for itself, so that no fault can skip it.
-    pub(super) fn reset_tables(&mut self) -> Result<[Earlier; 2], Failed> {
-        let (plans, machine) = (self.schedules().map(|it| it.plan), &mut self.machines[0]);
-        let earlier = [
-            Earlier::read(plans[0], machine)?,
-            Earlier::read(plans[1], machine)?,
-        ];
-        let variables = plans.map(|plan| plan.state.as_ref().map(|it| &it.table_variables));
-        for (plan, variables) in plans.iter().zip(variables) {
-            if let Some(variables) = variables.filter(|it| !it.is_empty()) {
-                let reset = machine.vm.reset(&plan.subjects[0].options, variables);
-                reset.map_err(|why| {
-                    Failed::new(Code::Trap, format!("emptying the tables: {why}"))
-                })?;
-            }
+/// Both sides do this, so that no fault can skip it.
+pub(super) fn reset(plan: &Plan, machine: &mut Process) -> Result<(), Failed> {
+    match &plan.state {
+        Some(state) if !state.table_variables.is_empty() => {
+            let reset = machine
+                .vm
+                .reset(&plan.subjects[0].options, &state.table_variables);
+            reset.map_err(|why| Failed::new(Code::Trap, format!("emptying the tables: {why}")))
         }
-        if variables[0] != variables[1] {
-            return Err(Damaged("the saved state").into());
-        }
-        Ok(earlier)
-    }
-
-    pub(super) fn dropped_entries(
-        &mut self,
-        earlier: &[Earlier; 2],
-    ) -> Result<Option<Doubt>, Failed> {
-        let machine = &mut self.machines[0];
-        Ok(earlier[0].doubt(machine)?.or(earlier[1].doubt(machine)?))
+        _ => Ok(()),
     }
 }

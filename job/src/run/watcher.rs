@@ -22,8 +22,7 @@ pub enum Rejection {
 pub struct Role {
     /// It needs to see each input, so the run has no batches.
     pub follows_inputs: bool,
-    /// It flips bits, so a trap is no news, and the other processes go on.
-    pub injects_faults: bool,
+
     /// It can fail the run without the sides.
     pub can_fail: bool,
     /// It compares the whole run, whatever becomes of stdout, and checks the invariants itself.

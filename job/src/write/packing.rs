@@ -54,6 +54,7 @@ impl Packing {
 pub(crate) struct Packer {
     encoding: Option<&'static Encoding>,
     lacks_mark: bool,
+    is_finished: bool,
     /// Takes the bytes before gzip, whose output can differ between computers.
     hasher: Option<Sha256>,
     gzip: Option<GzEncoder<Vec<u8>>>,
@@ -66,6 +67,7 @@ impl Packer {
         Packer {
             encoding: packing.encoding,
             lacks_mark: packing.has_mark,
+            is_finished: false,
             hasher: takes_digest.then(Sha256::new),
             gzip: packing
                 .is_gzipped
@@ -77,6 +79,11 @@ impl Packer {
 
     pub(crate) fn sha256(&self) -> Option<String> {
         Some(pasc_traces::json::hex(&self.hasher.clone()?.finalize()))
+    }
+
+    /// Whether it has packed the last lines.
+    pub(crate) fn is_finished(&self) -> bool {
+        self.is_finished
     }
 
     /// Replaces whole lines by the bytes that the file gets for them now.
@@ -106,6 +113,7 @@ impl Packer {
             finished.map_err(|error| error.to_string())?;
             *lines = std::mem::take(gzip.get_mut());
         }
+        self.is_finished = is_last;
         Ok(())
     }
 }

@@ -5,6 +5,7 @@ use crate::describe::options::printing::Format;
 use crate::read::{Records, Stream, find_message, intake};
 use crate::write::printer::Printing;
 use crate::write::{SheetLayout, Values, content};
+use pasc_console::draft::Destination;
 use pasc_console::exit::Failed;
 use pasc_console::file_kind::{FileKind, holds_trace};
 use pasc_console::sum::Sum;
@@ -96,6 +97,13 @@ impl ResultFile {
             successor: None,
             predecessor: None,
         })
+    }
+
+    pub(crate) fn destination(&self) -> Destination {
+        Destination {
+            model: self.predecessor.clone(),
+            ..Destination::new(&self.path)
+        }
     }
 
     pub(crate) fn is_table(&self) -> bool {

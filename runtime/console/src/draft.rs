@@ -1,18 +1,18 @@
-//! The one routine that replaces a file: in one step, durably, and only with bytes that both sides have made.
+//! Replaces one file: in one step, durably, and only with bytes that both sides have made.
 //!
 //! A *draft* grows beside its place, under a hidden name. The first side supplies its bytes and its name. The second side checks the
-//! name, reads the bytes back, and compares them with its own checksum. The hidden name is the same in every run, and the run that
+//! name, reads the bytes back, and compares them with its own. The hidden name is the same in every run, and the run that
 //! writes it holds its lock. So a second run stays out, and a rerun takes over whatever a killed run has left.
 
 use crate::exit::Failed;
-use crate::links::resolved;
 use crate::sum::Sum;
 use pasc_host::files::{Access, File, FileSystem, Rights};
-use pasc_host::guard::Damaged;
-use pasc_host::sides::{on_second_core, twice};
+use pasc_host::guard::{Damaged, agree};
+use pasc_host::sides::{both, on_second_core, twice};
 use pasc_traces::inputs;
 use std::collections::BTreeSet;
 use std::ffi::OsString;
+use std::hint::black_box;
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -21,21 +21,86 @@ const DAMAGED: Damaged = Damaged("a result");
 
 pub type Disk = Arc<dyn FileSystem + Send + Sync>;
 
+/// A file that is to be replaced, and who may use the new one.
+#[derive(Clone, PartialEq)]
+pub struct Destination {
+    pub path: PathBuf,
+    /// The file whose rights it gets, if that exists.
+    pub model: Option<PathBuf>,
+    /// Whether it holds a state, which not everybody may read.
+    pub is_private: bool,
+}
+
+impl Destination {
+    pub fn new(path: impl Into<PathBuf>) -> Destination {
+        Destination {
+            path: path.into(),
+            model: None,
+            is_private: false,
+        }
+    }
+
+    /// A file that is as private as this state.
+    pub fn private_like(path: impl Into<PathBuf>, state: &Path) -> Destination {
+        Destination {
+            path: path.into(),
+            model: Some(state.to_owned()),
+            is_private: true,
+        }
+    }
+}
+
+/// What one side knows of a draft.
 #[derive(PartialEq)]
 struct Names {
+    destination: Destination,
+    /// Absolute, and no link.
     place: PathBuf,
     draft: PathBuf,
 }
 
 impl Names {
-    fn of(place: PathBuf) -> Names {
-        let name = place.file_name().unwrap_or_default();
-        let hidden = OsString::from_iter([".".as_ref(), name, ".pasc-new".as_ref()]);
+    fn of(destination: &Destination, disk: &Disk) -> Names {
+        let place = disk.resolve(&destination.path);
         Names {
-            draft: place.with_file_name(hidden),
+            destination: destination.clone(),
+            draft: hidden_name(&place),
             place,
         }
     }
+
+    /// Returns the mode that the file has then. `if_new` applies if there is no file to take the rights from.
+    fn set_rights(&self, disk: &Disk, file: &dyn File, if_new: Rights) -> io::Result<u32> {
+        let Destination {
+            model, is_private, ..
+        } = &self.destination;
+        for model in model.iter().chain([&self.place]) {
+            match disk.metadata(model) {
+                Ok(_) if *is_private => return file.set_rights(Rights::PrivateLike(model)),
+                Ok(_) => return file.set_rights(Rights::Like(model)),
+                Err(error) if error.kind() == ErrorKind::NotFound => {}
+                Err(error) => return Err(error),
+            }
+        }
+        file.set_rights(if_new)
+    }
+
+    fn set_final_rights(&self, disk: &Disk, file: &dyn File) -> io::Result<u32> {
+        if self.destination.is_private {
+            return self.set_rights(disk, file, Rights::Private);
+        }
+        self.set_rights(disk, file, Rights::Within(&guards_of_inputs(&self.place)))
+    }
+}
+
+/// The name of the draft for this place.
+pub fn hidden_name(place: &Path) -> PathBuf {
+    let name = place.file_name().unwrap_or_default();
+    place.with_file_name(OsString::from_iter([
+        ".".as_ref(),
+        name,
+        ".pasc-new".as_ref(),
+    ]))
 }
 
 pub struct Draft {
@@ -45,33 +110,20 @@ pub struct Draft {
     folder: Box<dyn File>,
     /// One for each side.
     names: [Names; 2],
-    /// The file whose rights it gets, if that exists.
-    pub model: Option<PathBuf>,
-    /// Whether it holds a state, which not everybody may read.
-    is_private: bool,
-    /// The file as messages name it.
-    pub shown: String,
+    /// Whether the second side has read it back.
+    is_confirmed: bool,
 }
 
 impl Draft {
-    /// Takes the path of a file from each side. A link stays a link: the file that it names is replaced.
-    pub fn create(paths: [&Path; 2], is_private: bool) -> Result<Draft, Failed> {
-        let shown = paths[0].display().to_string();
-        let disk = real_disk().map_err(|error| Failed::write(&shown, &error))?;
-        let places = twice(DAMAGED.0, |side| Ok::<_, Failed>(resolved(paths[side])))?;
-        Draft::create_on(disk, places, shown, is_private)
-    }
-
-    /// Fails now if the draft could not be installed later. The places are absolute, and no links.
-    pub fn create_on(
-        disk: Disk,
-        places: [PathBuf; 2],
-        shown: String,
-        is_private: bool,
-    ) -> Result<Draft, Failed> {
+    /// Takes the destination from each side, and fails now if the draft could not be installed later. A link stays a link: the file
+    /// that it names is replaced.
+    pub fn create(disk: &Disk, destinations: [&Destination; 2]) -> Result<Draft, Failed> {
+        let shown = destinations[0].path.display();
         let failed = |error| Failed::write(&shown, &error);
-        let names = places.map(Names::of);
-        let [Names { place, draft }, _] = &names;
+        let names = twice(DAMAGED.0, |side| {
+            Ok::<_, Failed>(Names::of(destinations[side], disk))
+        })?;
+        let [Names { place, draft, .. }, _] = &names;
         disk.check_replaceable(place).map_err(failed)?;
         let folder = disk.open(place.parent().unwrap_or(place), Access::Read);
         let folder = folder.map_err(|error| match error.kind() {
@@ -88,87 +140,114 @@ impl Draft {
                 Err(_) => failed(error),
             })?;
         // The run that had the lock may have renamed the file since it was opened.
-        if !file.try_lock().map_err(failed)? || !is_at(&disk, &*file, draft).map_err(failed)? {
+        if !file.try_lock().map_err(failed)? || !is_at(disk, &*file, draft).map_err(failed)? {
             let problem = "another run is writing it; try again once that has ended";
             return Err(Failed::file(&shown, problem));
         }
         let draft = Draft {
-            disk,
+            disk: disk.clone(),
             file,
             folder,
             names,
-            model: None,
-            is_private,
-            shown,
+            is_confirmed: false,
         };
         let emptied = draft.check_name().and_then(|()| draft.file.set_len(0));
-        let ready = emptied.and_then(|()| draft.set_rights(Rights::Private));
-        ready.map_err(|error| draft.failed(&error))?;
+        let ready =
+            emptied.and_then(|()| draft.names[0].set_rights(disk, &*draft.file, Rights::Private));
+        ready.map_err(failed)?;
         Ok(draft)
     }
 
-    /// Its hidden name.
-    pub(crate) fn path(&self) -> &Path {
+    /// Like [`Draft::create`], but also creates the folder so that it survives a power cut.
+    pub fn create_with_folder(
+        disk: &Disk,
+        destinations: [&Destination; 2],
+    ) -> Result<Draft, Failed> {
+        let path = &destinations[0].path;
+        let place = disk.resolve(path);
+        let above = place.ancestors().skip(1);
+        let missing = Vec::from_iter(above.take_while(|folder| disk.metadata(folder).is_err()));
+        for folder in missing.into_iter().rev() {
+            let created = disk.create_open_directory(folder);
+            created.map_err(|error| Failed::write(path.display(), &error))?;
+            sync_folder_of(disk, folder)?;
+        }
+        Draft::create(disk, destinations)
+    }
+
+    /// The file as the command names it.
+    pub fn path(&self) -> &Path {
+        &self.names[0].destination.path
+    }
+
+    pub(crate) fn hidden_path(&self) -> &Path {
         &self.names[0].draft
     }
 
-    /// `if_new` applies if there is no file to take the rights from.
-    fn set_rights(&self, if_new: Rights) -> io::Result<()> {
-        for model in self.model.iter().chain([&self.names[0].place]) {
-            match self.disk.metadata(model) {
-                Ok(_) if self.is_private => {
-                    return self.file.set_rights(Rights::PrivateLike(model));
-                }
-                Ok(_) => return self.file.set_rights(Rights::Like(model)),
-                Err(error) if error.kind() == ErrorKind::NotFound => {}
-                Err(error) => return Err(error),
-            }
-        }
-        let rights = if self.is_private {
-            Rights::Private
-        } else {
-            if_new
-        };
-        self.file.set_rights(rights)
+    /// Gives the complete draft its rights, and syncs it.
+    pub fn sync(&mut self) -> Result<(), Failed> {
+        self.check_name().map_err(|error| self.failed(&error))?;
+        let Draft {
+            disk, file, names, ..
+        } = self;
+        let [first, second] = both(|side| {
+            // Only a unique borrow of a file can go to another thread.
+            let file: &mut Box<dyn File> = file;
+            names[side].set_final_rights(disk, &**file)
+        });
+        let synced = first.and_then(|first| {
+            agree(
+                "the rights of a file",
+                [first, second?].map(Ok::<_, Damaged>),
+            )?;
+            self.file.sync_all()
+        });
+        synced.map_err(|error| self.failed(&error))
     }
 
-    /// Gives the complete draft its rights, syncs it, and lets the second side read it.
-    pub fn read_back<T: Send>(
+    /// The second side reads the draft back. Only if it finds its own content can the draft be installed.
+    pub fn confirm(
         &mut self,
-        read: impl FnOnce(&mut dyn Read) -> io::Result<T> + Send,
-    ) -> Result<T, Failed> {
-        let read_back = |draft: &mut Draft| {
-            draft.check_name()?;
-            draft.set_rights(Rights::Within(&guards_of_inputs(&draft.names[0].place)))?;
-            draft.file.sync_all()?;
-            let file = &mut draft.file;
-            on_second_core(|| file.rewind().and_then(|()| read(file)))
-        };
-        read_back(self).map_err(|error| self.failed(&error))
-    }
-
-    /// Checks that the disk has exactly these bytes.
-    pub fn seal(&mut self, expected: &Sum) -> Result<(), Failed> {
-        let mut found = Sum::default();
-        self.read_back(|file| io::copy(file, &mut found))?;
-        if found.value() != expected.value() {
+        is_right: impl FnOnce(&mut dyn Read) -> io::Result<bool>,
+    ) -> Result<(), Failed> {
+        let read = self.file.rewind().and_then(|()| is_right(&mut self.file));
+        self.is_confirmed = read.map_err(|error| self.failed(&error))?;
+        if !self.is_confirmed {
             return Err(DAMAGED.into());
         }
         Ok(())
     }
 
-    /// Gives the sealed draft its place.
+    /// Syncs the draft, and confirms that it has exactly these bytes.
+    pub fn seal(&mut self, expected: &Sum) -> Result<(), Failed> {
+        self.sync()?;
+        on_second_core(|| self.confirm(|file| expected.describes(file)))
+    }
+
+    /// Gives the confirmed draft its place.
     pub fn install(&self) -> Result<(), Failed> {
-        let both = &self.names;
-        let [names, _] = twice(DAMAGED.0, |side| Ok::<_, Failed>(&both[side]))?;
-        let renamed = self.disk.rename(&names.draft, &names.place);
+        let [names, other] = &self.names;
+        if !self.is_confirmed {
+            return Err(DAMAGED.into());
+        }
+        let renamed = rename(
+            &self.disk,
+            [&names.draft, &names.place],
+            [&other.draft, &other.place],
+        );
         renamed.map_err(|error| self.failed(&error))?;
         folder_synced(self.folder.sync_all()).map_err(|error| self.failed(&error))
     }
 
     /// Whether the draft has replaced the file, as the second side sees it.
+    ///
+    /// Its lock ends with its rename, so another command may have replaced it since. Then it has no name at all.
     pub fn is_installed(&self) -> Result<bool, Failed> {
-        is_at(&self.disk, &*self.file, &self.names[1].place).map_err(|error| self.failed(&error))
+        let is_installed = || {
+            Ok(is_at(&self.disk, &*self.file, &self.names[1].place)?
+                || self.is_confirmed && self.file.metadata()?.links == 0)
+        };
+        is_installed().map_err(|error| self.failed(&error))
     }
 
     fn check_name(&self) -> io::Result<()> {
@@ -181,7 +260,7 @@ impl Draft {
     }
 
     pub fn failed(&self, error: &io::Error) -> Failed {
-        Failed::write(&self.shown, error)
+        Failed::write(self.path().display(), error)
     }
 }
 
@@ -200,10 +279,21 @@ impl Write for Draft {
 impl Drop for Draft {
     fn drop(&mut self) {
         // Once the draft is installed, its name may belong to the next run.
-        if is_at(&self.disk, &*self.file, self.path()).unwrap_or(false) {
-            let _ = self.disk.remove(self.path());
+        if is_at(&self.disk, &*self.file, self.hidden_path()).unwrap_or(false) {
+            let _ = self.disk.remove(self.hidden_path());
         }
     }
+}
+
+/// Takes the old and the new name from each side. A wrong name could cost a file, so they are compared as late as possible.
+#[inline(never)]
+pub fn rename(disk: &Disk, first: [&Path; 2], second: [&Path; 2]) -> io::Result<()> {
+    let names = first.map(Path::to_owned);
+    if *black_box(&names) != second {
+        return Err(DAMAGED.into());
+    }
+    let [from, to] = black_box(&names);
+    disk.rename(from, to)
 }
 
 /// Some network file systems cannot sync a folder. Their server has answered the rename.
@@ -222,25 +312,13 @@ fn folder_synced(synced: io::Result<()>) -> io::Result<()> {
 }
 
 /// Makes the name of a file survive a power cut.
-pub fn sync_folder_of(file: &Path) -> Result<(), Failed> {
-    let folder = std::fs::File::open(file.with_file_name("."));
+pub fn sync_folder_of(disk: &Disk, file: &Path) -> Result<(), Failed> {
+    let folder = file
+        .parent()
+        .filter(|folder| !folder.as_os_str().is_empty());
+    let folder = disk.open(folder.unwrap_or(Path::new(".")), Access::Read);
     let synced = folder.and_then(|folder| folder_synced(folder.sync_all()));
     synced.map_err(|error| Failed::write(file.display(), &error))
-}
-
-/// Creates the folder of a file so that it survives a power cut.
-pub fn create_folder_of(file: &Path) -> Result<(), Failed> {
-    let place = resolved(file);
-    let missing = place
-        .ancestors()
-        .skip(1)
-        .take_while(|folder| !folder.exists());
-    for folder in Vec::from_iter(missing).into_iter().rev() {
-        let created = std::fs::create_dir_all(folder);
-        created.map_err(|error| Failed::write(file.display(), &error))?;
-        sync_folder_of(folder)?;
-    }
-    Ok(())
 }
 
 fn is_at(disk: &Disk, file: &dyn File, path: &Path) -> io::Result<bool> {
@@ -251,15 +329,15 @@ fn is_at(disk: &Disk, file: &dyn File, path: &Path) -> io::Result<bool> {
 }
 
 #[cfg(unix)]
-fn real_disk() -> io::Result<Disk> {
+pub fn real_disk() -> Result<Disk, Failed> {
     struct Os;
     impl pasc_host::files::Real for Os {}
     Ok(Arc::new(Os))
 }
 
 #[cfg(not(unix))]
-fn real_disk() -> io::Result<Disk> {
-    Err(ErrorKind::Unsupported.into())
+pub fn real_disk() -> Result<Disk, Failed> {
+    Err(Failed::io("pasc cannot write files on this system"))
 }
 
 /// The inputs, and the folders above them that do not also hold this file.

@@ -2,6 +2,7 @@
 
 pub use pasc_traces::Code;
 
+use crate::duties;
 use crate::report::say;
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
@@ -163,8 +164,41 @@ pub fn abort(failed: &Failed) -> ! {
 
 /// Ends the process without returning, because a damaged return address could start the command again.
 pub fn end(code: Code) -> ! {
-    if code != Code::Done {
-        crate::output::mark_failure(false);
+    if code == Code::Done && duties::are_done(0) {
+        succeed();
     }
-    std::process::exit(code as i32)
+    fail(code)
+}
+
+#[inline(never)]
+fn succeed() -> ! {
+    if duties::are_done(1) {
+        std::process::exit(0);
+    }
+    fail(Code::Done)
+}
+
+/// One flipped bit turns 1, 2 and 4 into 0, so the status reaches the system as a constant.
+#[inline(never)]
+fn fail(code: Code) -> ! {
+    if code == Code::Done {
+        duties::neglected().report();
+    }
+    crate::output::mark_failure(false);
+    match code {
+        Code::Found => exit_with::<{ Code::Found as i32 }>(),
+        Code::Usage => exit_with::<{ Code::Usage as i32 }>(),
+        Code::Runtime => exit_with::<{ Code::Runtime as i32 }>(),
+        Code::Trap | Code::Done => exit_with::<{ Code::Trap as i32 }>(),
+        Code::Io => exit_with::<{ Code::Io as i32 }>(),
+        Code::Undecided => exit_with::<{ Code::Undecided as i32 }>(),
+    }
+}
+
+#[inline(never)]
+fn exit_with<const STATUS: i32>() -> ! {
+    #[cfg(unix)]
+    signal_hook::low_level::exit(STATUS);
+    #[cfg(not(unix))]
+    std::process::exit(STATUS);
 }

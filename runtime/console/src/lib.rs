@@ -5,8 +5,10 @@
 //! This crate is internal to pasc, and has no stable API.
 
 pub mod draft;
+pub mod duties;
 pub mod exit;
 pub mod file_kind;
+pub mod held_signals;
 pub mod interrupt;
 pub mod links;
 mod outlet;

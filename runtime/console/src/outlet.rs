@@ -4,8 +4,9 @@
 //! blocked call, where nothing could check them.
 
 use crate::report::printable;
+use pasc_host::guard::both;
 use std::hint::black_box;
-use std::io::{self, ErrorKind, Stdout, Write};
+use std::io::{self, ErrorKind, IoSlice, Stdout, Write};
 use system::Device;
 pub(crate) use system::is_terminal;
 
@@ -18,19 +19,38 @@ pub(crate) struct Outlet {
     /// If it is there, a flush takes its lock and empties its buffer first.
     stdout: Option<Stdout>,
     buffers: [Buffer; 2],
-    is_terminal: bool,
+    state: State,
 }
 
-#[derive(Default)]
+/// After a write with an unknown outcome, another one could repeat bytes.
+#[derive(Clone, Copy, PartialEq)]
+enum State {
+    Ready,
+    /// The buffers do not yet know what the system has taken. Only a fault leaves this state behind.
+    Writing,
+    /// With the system's error number.
+    Failed(i32),
+}
+
 struct Buffer {
     bytes: Vec<u8>,
     /// The bytes before this have left.
     start: usize,
     /// The next system call takes the bytes up to here.
     end: usize,
+    is_terminal: bool,
 }
 
 impl Buffer {
+    fn new() -> Buffer {
+        Buffer {
+            bytes: Vec::new(),
+            start: 0,
+            end: 0,
+            is_terminal: is_terminal(),
+        }
+    }
+
     fn waiting(&self) -> &[u8] {
         self.bytes.get(self.start..).unwrap_or_default()
     }
@@ -78,8 +98,8 @@ impl Outlet {
     pub(crate) fn new(stdout: Option<Stdout>) -> Outlet {
         Outlet {
             stdout,
-            buffers: Default::default(),
-            is_terminal: is_terminal(),
+            buffers: both(|_| Buffer::new()),
+            state: State::Ready,
         }
     }
 
@@ -88,16 +108,21 @@ impl Outlet {
     }
 
     pub(crate) fn discard(&mut self) {
-        self.buffers = Default::default();
+        self.buffers = both(|_| Buffer::new());
+        self.state = State::Ready;
     }
 
     /// Fails with [`ErrorKind::InvalidData`] if memory is damaged, and then never writes again.
     pub(crate) fn flush(&mut self) -> io::Result<()> {
         let mut lock = self.stdout.as_ref().map(Stdout::lock);
         lock.iter_mut().try_for_each(Write::flush)?;
-        self.compare(Buffer::waiting)?;
-        if self.is_terminal {
-            self.buffers.iter_mut().for_each(Buffer::escape_controls);
+        match self.state {
+            State::Ready => self.compare()?,
+            State::Writing => return Err(self.damaged()),
+            State::Failed(number) => return Err(io::Error::from_raw_os_error(number)),
+        }
+        for buffer in self.buffers.iter_mut().filter(|buffer| buffer.is_terminal) {
+            buffer.escape_controls();
         }
         let mut device = None;
         for side in 0..2 {
@@ -109,9 +134,14 @@ impl Outlet {
                             ErrorKind::Interrupted | ErrorKind::WouldBlock
                         ) =>
                     {
+                        self.state = State::Ready;
                         system::wait_up_to(FOR_EVER);
                     }
-                    written => written?,
+                    Err(error) => {
+                        self.state = error.raw_os_error().map_or(State::Writing, State::Failed);
+                        return Err(error);
+                    }
+                    Ok(()) => {}
                 }
             }
         }
@@ -124,9 +154,18 @@ impl Outlet {
         self.buffers
             .iter_mut()
             .for_each(|buffer| buffer.choose_piece(max_bytes));
-        self.compare(Buffer::piece)?;
-        // The barrier keeps the address and the length from waiting in registers during the comparison.
-        let count = system::write(black_box(&self.buffers[0]).piece())?;
+        self.state = State::Writing;
+        // The system takes the address and the length from memory, where they can be checked before and after the call.
+        let slices = [IoSlice::new(self.buffers[0].piece())];
+        let is_right = || *black_box(&slices)[0] == *black_box(&self.buffers[1]).piece();
+        if !is_right() {
+            return Err(self.damaged());
+        }
+        let count = system::write(black_box(&slices))?;
+        // Damage during the call cannot be taken back, but it must not end with exit code 0.
+        if !is_right() {
+            return Err(self.damaged());
+        }
         if count == 0 || count != self.buffers[1].piece().len() {
             // A wrong count would repeat or skip bytes.
             if count == 0
@@ -139,15 +178,14 @@ impl Outlet {
                 .iter_mut()
                 .for_each(|buffer| buffer.end = buffer.start + count);
         }
-        // Damage during the call cannot be taken back, but it must not end with exit code 0.
-        self.compare(Buffer::piece)?;
         self.buffers.iter_mut().for_each(Buffer::finish_piece);
+        self.state = State::Ready;
         Ok(())
     }
 
-    fn compare(&mut self, part: fn(&Buffer) -> &[u8]) -> io::Result<()> {
+    fn compare(&mut self) -> io::Result<()> {
         let [first, second] = black_box(&self.buffers);
-        if first.start == second.start && part(first) == part(second) {
+        if first.start == second.start && first.waiting() == second.waiting() {
             Ok(())
         } else {
             Err(self.damaged())
@@ -169,14 +207,7 @@ impl Outlet {
 pub(crate) fn write_last(line: &[u8], is_urgent: bool) {
     const URGENT_MS: i32 = 200;
     if system::wait_up_to(if is_urgent { URGENT_MS } else { FOR_EVER }) {
-        let _ = system::write(line);
-    }
-}
-
-impl Drop for Outlet {
-    fn drop(&mut self) {
-        // A command that has not flushed is failing already.
-        let _ = self.flush();
+        let _ = system::write(&[IoSlice::new(line)]);
     }
 }
 
@@ -187,7 +218,7 @@ impl Drop for Outlet {
 )]
 mod system {
     use std::fs::File;
-    use std::io::{self, Seek, Write};
+    use std::io::{self, IoSlice, Seek, Write};
     use std::mem::ManuallyDrop;
     use std::os::fd::FromRawFd;
     use std::os::unix::fs::FileTypeExt;
@@ -207,8 +238,8 @@ mod system {
         ManuallyDrop::new(unsafe { File::from_raw_fd(libc::STDOUT_FILENO) })
     }
 
-    pub(super) fn write(bytes: &[u8]) -> io::Result<usize> {
-        stdout().write(bytes)
+    pub(super) fn write(slices: &[IoSlice; 1]) -> io::Result<usize> {
+        stdout().write_vectored(slices)
     }
 
     pub(crate) fn is_terminal() -> bool {
@@ -263,11 +294,11 @@ mod system {
 
 #[cfg(not(unix))]
 mod system {
-    use std::io::{self, Write};
+    use std::io::{self, IoSlice, Write};
 
     pub(super) struct Device;
 
-    pub(super) fn write(bytes: &[u8]) -> io::Result<usize> {
+    pub(super) fn write([bytes]: &[IoSlice; 1]) -> io::Result<usize> {
         io::stdout().write_all(bytes)?;
         io::stdout().flush().map(|()| bytes.len())
     }

@@ -18,6 +18,8 @@ pub struct Standard {
     out: Outlet,
     /// Two copies, because a closed stdout ends a command without an error.
     closed: [bool; 2],
+    /// Whether results were dropped. Later ones would follow a gap.
+    has_gap: bool,
 }
 
 impl Standard {
@@ -27,6 +29,7 @@ impl Standard {
         Standard {
             out: Outlet::new(Some(io::stdout())),
             closed: [false; 2],
+            has_gap: false,
         }
     }
 
@@ -35,6 +38,7 @@ impl Standard {
         Standard {
             out: Outlet::new(None),
             closed: [false; 2],
+            has_gap: false,
         }
     }
 
@@ -64,6 +68,11 @@ impl Standard {
         self.out.buffer(1).extend(new);
     }
 
+    /// Whether all that this side has given has left.
+    pub fn has_written_all(&mut self, side: usize) -> bool {
+        self.out.buffer(side).is_empty() && !self.has_gap
+    }
+
     /// Whether neither side is ahead.
     pub fn is_even(&mut self) -> bool {
         self.out.buffer(0).len() == self.out.buffer(1).len()
@@ -77,8 +86,9 @@ impl Standard {
         self.flush_if_full()
     }
 
-    /// Drops the results that have not left yet.
+    /// Drops the results that have not left yet, and all later ones.
     pub fn discard(&mut self) {
+        self.has_gap = true;
         self.out.discard();
     }
 
@@ -94,6 +104,9 @@ impl Standard {
 
     /// Hands everything over to the reader.
     pub fn flush(&mut self) -> Result<(), Failed> {
+        if self.has_gap {
+            self.out.discard();
+        }
         let flushed = self.out.flush();
         self.check(flushed)
     }
@@ -107,6 +120,13 @@ impl Standard {
             }
             result => result.map_err(|error| Failed::write("stdout", &error)),
         }
+    }
+}
+
+impl Drop for Standard {
+    fn drop(&mut self) {
+        // A command that has not flushed is failing already.
+        let _ = self.flush();
     }
 }
 

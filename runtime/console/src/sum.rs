@@ -1,10 +1,10 @@
 //! The checksum with which a file is compared when it is read back.
 
 use crc32fast::Hasher;
-use std::io::{self, Write};
+use std::io::{self, Read, Write};
 
 /// The length and the checksum of some bytes.
-#[derive(Default)]
+#[derive(Clone, Default)]
 pub struct Sum {
     bytes: u64,
     crc: Hasher,
@@ -20,6 +20,13 @@ impl Sum {
     pub fn add(&mut self, bytes: &[u8]) {
         self.bytes += bytes.len() as u64;
         self.crc.update(bytes);
+    }
+
+    /// Whether this is the sum of these bytes.
+    pub fn describes(&self, input: &mut dyn Read) -> io::Result<bool> {
+        let mut found = Sum::default();
+        io::copy(input, &mut found)?;
+        Ok(found.value() == self.value())
     }
 
     pub fn value(&self) -> (u64, u32) {

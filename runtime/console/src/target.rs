@@ -1,6 +1,6 @@
 //! The output that a user has named: a file that is complete or as before, a device, or stdout for `-`.
 
-use crate::draft::Draft;
+use crate::draft::{self, Draft, real_disk};
 use crate::exit::Failed;
 use crate::links;
 use crate::outlet::BUFFER_BYTES;
@@ -91,8 +91,8 @@ impl Target {
         } else if path.metadata().is_ok_and(|found| !found.is_file()) {
             device(File::create(path))?
         } else {
-            let (draft, watched) =
-                Watched::create(|| Draft::create([path; 2], false), Draft::path)?;
+            let create = || Draft::create(&real_disk()?, [&draft::Destination::new(path); 2]);
+            let (draft, watched) = Watched::create(create, Draft::hidden_path)?;
             Destination::File(Box::new(Replacement {
                 _watched: watched,
                 draft,

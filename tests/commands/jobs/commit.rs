@@ -1,7 +1,7 @@
 //! A commit that is interrupted, fails or has a rival.
 
 use super::*;
-use crate::common::{PATIENCE, command, executable};
+use crate::common::{PATIENCE, command, executable, until};
 use std::collections::BTreeMap;
 use std::io::Write;
 use std::process::{Child, Command, Stdio};
@@ -156,4 +156,108 @@ fn a_campaign_judges_the_files_in_a_scratch_folder() {
         "no line was wrong",
     );
     assert!(!desk.has("totals.csv") && !desk.has("out"));
+}
+
+#[test]
+#[ignore = "second tier: needs strace"]
+fn a_signal_waits_until_all_results_are_in_place() {
+    let desk = Desk::sums("signalled");
+    for (rows, signal) in (1..).zip(["TERM", "HUP", "INT", "USR1", "ALRM", "40"]) {
+        desk.write("pay.csv", format!("who,amount\n{}", "ann,1\n".repeat(rows)));
+        let option = format!("inject=/^rename:signal={signal}:when=1");
+        // A test in the background inherits that these two are ignored.
+        let may_be_ignored = ["HUP", "INT"].contains(&signal);
+        assert!(
+            !traced(&desk, "run", &option) || may_be_ignored,
+            "{signal} must still end the run"
+        );
+        assert_eq!(
+            desk.text("totals.csv"),
+            format!("who,amount\nann,{rows}.00\n")
+        );
+        assert_eq!(
+            desk.text("out/count.jsonl"),
+            format!("{{\"rows\": {rows}}}\n")
+        );
+    }
+}
+
+/// Starts a command that stops itself after one call on this path, and waits until it has.
+pub(super) fn stopped_after(
+    desk: &Desk,
+    line: &str,
+    path: &str,
+    call: &str,
+    number: u32,
+) -> Stopped {
+    let _ = std::fs::remove_file(desk.0.join("stopped.log"));
+    let mut strace = Command::new("strace");
+    strace
+        .args(["-f", "-o", "stopped.log", "-P"])
+        .arg(desk.0.join(path));
+    strace.args([
+        "-e",
+        &format!("inject={call}:signal=STOP:when={number}"),
+        executable(),
+    ]);
+    strace.args(line.split(' ')).current_dir(&desk.0);
+    let strace = strace
+        .stdout(Stdio::piped())
+        .stderr(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let mut thread = None;
+    until("the command has stopped", || {
+        let log = std::fs::read_to_string(desk.0.join("stopped.log")).unwrap_or_default();
+        let line = log.lines().find(|line| line.contains("stopped by SIGSTOP"));
+        thread = line.and_then(|line| Some(line.split(' ').next()?.to_owned()));
+        thread.is_some()
+    });
+    Stopped {
+        strace,
+        thread: thread.unwrap(),
+    }
+}
+
+pub(super) struct Stopped {
+    strace: Child,
+    thread: String,
+}
+
+impl Stopped {
+    pub(super) fn finish(self) -> Ran {
+        let resumed = Command::new("kill").args(["-CONT", &self.thread]).status();
+        assert!(resumed.unwrap().success());
+        Ran::of(self.strace.wait_with_output().unwrap())
+    }
+}
+
+#[test]
+#[ignore = "second tier: needs strace"]
+fn a_result_that_a_later_run_has_replaced_is_no_sign_of_corruption() {
+    let desk = Desk::sums("overtaken");
+    desk.set(&format!(
+        "{INPUT}[output.Total]\nfile = 'totals.csv'\nplaces = 2\n"
+    ));
+    let first = stopped_after(&desk, "run", ".totals.csv.pasc-new", "/^rename", 1);
+    desk.write("pay.csv", "who,amount\neve,1\n");
+    desk.must("run");
+    let ran = first.finish();
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert_eq!(desk.text("totals.csv"), "who,amount\neve,1.00\n");
+}
+
+#[cfg(all(target_os = "linux", target_env = "gnu"))]
+#[test]
+fn a_start_through_the_dynamic_loader_is_no_sign_of_corruption() {
+    let desk = Desk::sums("loader");
+    let maps = std::fs::read_to_string("/proc/self/maps").unwrap();
+    let mut words = maps.split_whitespace();
+    let loader = words.find(|word| word.contains("/ld-")).unwrap();
+    let mut run = Command::new(loader);
+    run.args([executable(), "run"]).current_dir(&desk.0);
+    let ran = Ran::of(run.env("XDG_CACHE_HOME", &desk.0).output().unwrap());
+    assert_eq!(ran.code, 0, "{}", ran.err);
+    assert!(!ran.err.contains("warning"), "{}", ran.err);
+    assert_eq!(desk.text("totals.csv"), TOTALS);
 }

@@ -6,7 +6,9 @@ use crate::books::history::copies::Origin;
 use crate::books::history::{Action, DAMAGED, History, Start, Timeline, runs_text, time_text};
 use crate::books::state::Places;
 use crate::books::state::saved::Saved;
-use crate::run::note_success;
+use crate::run::apply;
+use crate::run::effects::{Content, Effect};
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::{count, say};
 use pasc_host::sides::twice;
@@ -18,7 +20,7 @@ pub fn forget(places: &[Places; 2], before: [u64; 2]) -> Result<(), Failed> {
     let books = Books::lock(places)?;
     books.require_entry()?;
     let timelines = books.timelines([None; 2])?;
-    let [has_work, _] = twice(DAMAGED.0, |side| {
+    let has_work = twice(DAMAGED.0, |side| {
         let (timeline, before) = (&timelines[side], before[side]);
         let next = timeline.last() + 1;
         if before > next {
@@ -30,14 +32,15 @@ pub fn forget(places: &[Places; 2], before: [u64; 2]) -> Result<(), Failed> {
             || before == next && !timeline.replaced.is_empty();
         Ok(before > timeline.first() || before == timeline.first() && has_leftovers)
     })?;
-    if has_work {
+    duties::tick_off_if(Duty::Forgetting, |side| !has_work[side]);
+    if has_work[0] {
         move_start(books, &timelines, before)?;
     } else {
         drop(books);
     }
-    let deleted = sweep(places)?;
+    let deleted = prune(places)?;
     say(format!("deleted {}", count(deleted, "file")));
-    note_success();
+
     Ok(())
 }
 
@@ -61,16 +64,19 @@ pub fn forget_older(places: &[Places; 2], keeps: [Duration; 2]) -> Result<(), Fa
     // A second can end between the sides' looks at the clock.
     let before = before[0].min(before[1]);
     if timelines.iter().any(|timeline| before <= timeline.first()) {
+        for duty in [Duty::Forgetting, Duty::Pruning] {
+            duties::tick_off_if(duty, |side| before <= timelines[side].first());
+        }
         return Ok(());
     }
     move_start(books, &timelines, [before; 2])?;
-    sweep(places).map(drop)
+    prune(places).map(drop)
 }
 
 fn move_start(mut books: Books, timelines: &[Timeline; 2], before: [u64; 2]) -> Result<(), Failed> {
     let forgotten = (before[0] - timelines[0].first()) as usize;
     // To forget all runs takes no replay, so it also works if a copy is lost.
-    let mut start = if forgotten == timelines[0].runs.len() {
+    let start = if forgotten == timelines[0].runs.len() {
         books.present.duplicate()
     } else {
         let mut replayer = Replayer::at_start(&books.histories, timelines)?;
@@ -80,7 +86,7 @@ fn move_start(mut books: Books, timelines: &[Timeline; 2], before: [u64; 2]) -> 
     if start.headers[1].runs + 1 != before[1] {
         return Err(DAMAGED.into());
     }
-    let states = keep_state(&mut books.histories, &mut start)?;
+    let states = keep_state(&mut books.histories, &start)?;
     drop(start);
     let entries = books.entries(Action::Forget, |side, entry| {
         let runs = before[side] - 1;
@@ -97,14 +103,13 @@ fn move_start(mut books: Books, timelines: &[Timeline; 2], before: [u64; 2]) -> 
         runs_text(before[0], timelines[0].last())
     );
     let present = std::mem::take(&mut books.present);
-    books.commit(entries, present, &[], &report)
+    books.commit(entries, &present, None, &report)
 }
 
 /// Makes a state pending for a copy, and returns each side's digest of it.
-fn keep_state(histories: &mut [History; 2], state: &mut Saved) -> Result<[String; 2], Failed> {
-    state.complete();
+fn keep_state(histories: &mut [History; 2], state: &Saved) -> Result<[String; 2], Failed> {
     let mut bytes = Vec::new();
-    state.write(&mut bytes).map_err(Failed::io)?;
+    state.of_side(0).write_to(&mut bytes).map_err(Failed::io)?;
     let bytes = Arc::<[u8]>::from(bytes);
     let digests = twice_with_files(DAMAGED.0, |side| {
         Ok(histories[side]
@@ -113,27 +118,25 @@ fn keep_state(histories: &mut [History; 2], state: &mut Saved) -> Result<[String
             .sha256)
     })?;
     // This comes last, so that it covers the bytes that the digests stand for.
-    if !state.is_in(&mut &*bytes).map_err(Failed::io)? {
+    if !state.of_side(1).is_in(&mut &*bytes).map_err(Failed::io)? {
         return Err(DAMAGED.into());
     }
     Ok(digests)
 }
 
 /// Deletes the copies that no kept run needs, and returns their number. It takes the lock again, because a commit gives that up.
-fn sweep(places: &[Places; 2]) -> Result<usize, Failed> {
+fn prune(places: &[Places; 2]) -> Result<usize, Failed> {
     let books = Books::lock(places)?;
     let timelines = books.timelines([None; 2])?;
-    let [first, second] = twice_with_files(DAMAGED.0, |side| {
-        let (copies, needed) = (&books.histories[side].copies, timelines[side].copies());
+    let histories = &books.histories;
+    let mut deleted = 0;
+    apply(Vec::new(), |side| {
+        let (copies, needed) = (&histories[side].copies, timelines[side].copies());
         let mut all = copies.all()?;
         all.retain(|(sha256, path)| !needed.contains(sha256) || *path != copies.path(sha256));
-        Ok(Vec::from_iter(all.into_iter().map(|(_, path)| path)))
+        deleted = all.len();
+        let removals = all.into_iter().map(|(_, path)| Effect::Remove(path));
+        Ok(removals.chain([Effect::TickOff(Duty::Pruning)]).collect())
     })?;
-    for path in &first {
-        std::fs::remove_file(path).map_err(|error| Failed::write(path.display(), &error))?;
-    }
-    if second.iter().any(|path| path.exists()) {
-        return Err(DAMAGED.into());
-    }
-    Ok(first.len())
+    Ok(deleted)
 }

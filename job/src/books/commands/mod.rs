@@ -23,21 +23,31 @@ pub use verify::verify;
 pub use wishes::{Extent, Wishes};
 
 use crate::books::history::{self, Action, DAMAGED, Entry, History, Timeline};
-use crate::books::state::commit::{Commit, Durability};
+use crate::books::state::commit;
 use crate::books::state::saved::Saved;
 use crate::books::state::{self, Places};
+use crate::run::apply;
 use crate::run::code_check;
-use crate::run::note_success;
+use crate::run::effects::Effect;
 use pasc_console::draft::Draft;
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed, twice_with_files};
-use pasc_console::report::say;
+use replayer::Replayed;
 
 /// The state of a job with its history.
 pub struct Books {
     histories: [History; 2],
     present: Saved,
     /// Set if the command may change them.
-    lock: Option<Commit>,
+    lock: Option<Draft>,
+}
+
+/// A replayed run whose results are to replace their files.
+#[derive(Clone, Copy)]
+struct Renewal<'a> {
+    run: &'a Replayed,
+    /// Each side's `--replace`.
+    replaces: [bool; 2],
 }
 
 impl Books {
@@ -53,7 +63,7 @@ impl Books {
     }
 
     fn lock(places: &[Places; 2]) -> Result<Books, Failed> {
-        let lock = Commit::lock(places)?;
+        let lock = commit::lock(places)?;
         let (histories, present) = state::open(places, Some(&lock))?;
         Ok(Books {
             histories,
@@ -119,32 +129,28 @@ impl Books {
         }))
     }
 
-    /// Commits an entry, after the results that belong to it, and then says `report`.
+    /// Commits an entry, after the results of a replayed run, and then says `report`.
     fn commit(
         mut self,
         entries: [Entry; 2],
-        mut saved: Saved,
-        results: &[Draft],
+        saved: &Saved,
+        renewal: Option<Renewal>,
         report: &str,
     ) -> Result<(), Failed> {
-        let commit = self.lock.as_mut().ok_or(DAMAGED)?;
-        let durability = match entries[0].action {
-            Action::Undo => Durability::Unsynced,
-            _ => Durability::Synced,
-        };
-        commit.add(self.histories.each_ref(), entries, &mut saved)?;
-        code_check::check()?;
-        results.iter().try_for_each(Draft::install)?;
-        for draft in results {
-            if !draft.is_installed()? {
-                return Err(DAMAGED.into());
+        let histories = &self.histories;
+        apply(Vec::from_iter(&mut self.lock), |side| {
+            let history = &histories[side];
+            let entry = &entries[side];
+            let mut commit = history.commit(entry, saved.of_side(side))?;
+            if let Some(Renewal { run, replaces }) = renewal {
+                run.add_results(side, history, replaces[side], &mut commit)?;
             }
-        }
-        commit.state.install()?;
-        say(report);
-        commit.finish(durability)?;
-        note_success();
-        Ok(())
+            commit.sequel.insert(0, Effect::Say(report.to_owned()));
+            Ok(commit.effects(match entry.action {
+                Action::Forget => Duty::Forgetting,
+                _ => Duty::History,
+            }))
+        })
     }
 
     /// Gives a state that has no history one that starts from it.
@@ -161,7 +167,7 @@ impl Books {
             self.history().folder.display()
         );
         let present = std::mem::take(&mut self.present);
-        self.commit(entries, present, &[], &report)
+        self.commit(entries, &present, None, &report)
     }
 }
 
@@ -169,6 +175,7 @@ impl Books {
 pub fn start_history(places: &[Places; 2]) -> Result<(), Failed> {
     let books = Books::lock(places)?;
     if books.history().last.is_some() {
+        duties::tick_off_if(Duty::History, |side| books.histories[side].last.is_some());
         return Ok(());
     }
     books.start()

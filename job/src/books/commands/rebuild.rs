@@ -1,17 +1,19 @@
 //! Builds the state of a job again from its history: as it should be now, or as it was after an earlier entry.
 
-use super::Books;
 use super::replayer::Replayer;
 use super::results::{compare_files, wrote};
+use super::{Books, Renewal};
 use crate::books::history::copies::Origin;
 use crate::books::history::{Action, DAMAGED, History, Run, Timeline, header_of};
-use crate::books::state::commit::{Commit, Durability, finish_interrupted, keep_copies};
+use crate::books::state::commit;
 use crate::books::state::format::{self, Flaw, Header, Link};
 use crate::books::state::{Places, refusal};
 use crate::describe::doubts::some_of;
 use crate::read::intake;
-use crate::run::code_check;
-use crate::run::note_success;
+use crate::run::apply;
+use crate::run::effects::{Commit, NewFile};
+use pasc_console::draft::Destination;
+use pasc_console::duties::Duty;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::say;
 use std::fs::File;
@@ -26,37 +28,44 @@ pub fn rebuild(places: &[Places; 2], entry: [Option<u64>; 2]) -> Result<(), Fail
 }
 
 fn repair(places: &[Places; 2]) -> Result<(), Failed> {
-    let mut commit = Commit::lock(places)?;
+    let mut lock = commit::lock(places)?;
     let mut histories = twice_with_files(DAMAGED.0, |side| attach_to_last_entry(&places[side]))?;
-    let [is_damaged, _] = twice_with_files(DAMAGED.0, |side| is_damaged(&histories[side]))?;
-    finish_interrupted(&histories)?;
+    let is_damaged = twice_with_files(DAMAGED.0, |side| is_damaged(&histories[side]))?;
+    apply(Vec::new(), |side| Ok(histories[side].finish_interrupted()))?;
     let timelines = twice_with_files(DAMAGED.0, |side| histories[side].timeline(None))?;
     restore_copies(&mut histories, &timelines)?;
     let mut replayer = Replayer::at_start(&histories, &timelines)?;
     replayer.reproduce_all(&timelines, 0..timelines[0].runs.len())?;
-    let [first, second] = histories.each_ref().map(|history| {
-        let entry = history.last.as_ref()?;
-        Some(Link {
+    let saved = replayer.saved;
+    apply(vec![&mut lock], |side| {
+        let history = &histories[side];
+        let entry = history.last.as_ref().ok_or(DAMAGED)?;
+        let link = Link {
             entry: entry.number,
             sha256: entry.sha256.clone(),
-        })
-    });
-    let links = [first.ok_or(DAMAGED)?, second.ok_or(DAMAGED)?];
-    commit.draft_state(histories.each_ref(), links, &mut replayer.saved)?;
-    code_check::check()?;
+        };
+        let mut commit = Commit {
+            state: Some(history.state_after(link, saved.of_side(side))),
+            ..Commit::default()
+        };
+        if is_damaged[side] {
+            // It may have runs that the history lacks.
+            let state = &history.places.state;
+            let bytes =
+                std::fs::read(state).map_err(|error| Failed::read(state.display(), &error))?;
+            let kept = Destination::private_like(state.with_added_extension("damaged"), state);
+            commit.additions.push(NewFile::new(kept, bytes));
+        }
+        Ok(commit.effects(Duty::History))
+    })?;
     let state = &places[0].state;
-    if is_damaged {
-        // It may have runs that the history lacks.
+    if is_damaged[0] {
         let kept = state.with_added_extension("damaged");
-        let copied = std::fs::copy(state, &kept);
-        copied.map_err(|error| Failed::write(kept.display(), &error))?;
         say(format!(
             "note: kept the damaged state as {}",
             kept.display()
         ));
     }
-    commit.state.install()?;
-    commit.finish(Durability::Synced)?;
     say(format!(
         "rebuilt {} as it was after run {}",
         state.display(),
@@ -74,7 +83,7 @@ fn repair(places: &[Places; 2]) -> Result<(), Failed> {
             "note: these results are missing, or are not those of the kept runs: {names}; {show} writes the results of a run"
         ));
     }
-    note_success();
+
     Ok(())
 }
 
@@ -155,10 +164,11 @@ fn restore_copies(histories: &mut [History; 2], timelines: &[Timeline; 2]) -> Re
         }
         Ok(restored)
     })?;
-    keep_copies(
-        histories.each_ref(),
-        timelines.each_ref().map(Timeline::copies),
-    )?;
+    let histories = &*histories;
+    apply(Vec::new(), |side| {
+        let copies = histories[side].lacking_copies(&timelines[side].copies())?;
+        Ok(copies.into_iter().flat_map(NewFile::effects).collect())
+    })?;
     if let Some(names) = some_of(&restored) {
         say(format!("note: copied {names} into the history again"));
     }
@@ -173,11 +183,7 @@ fn go_back(places: &[Places; 2], entry: [Option<u64>; 2]) -> Result<(), Failed> 
     let mut replayer = Replayer::at_start(&books.histories, &earlier)?;
     let last = replayer.reproduce_all(&earlier, 0..earlier[0].runs.len())?;
     let saved = replayer.saved;
-    let drafts = last
-        .as_ref()
-        .map(|run| run.draft_results(&books.histories, false))
-        .transpose()?
-        .unwrap_or_default();
+
     let entries = books.entries(Action::Rebuild, |side, new| {
         let (present, earlier) = (&present[side], &earlier[side]);
         new.summary = format!("goes back to entry {}", entry[side].unwrap_or(0));
@@ -213,7 +219,11 @@ fn go_back(places: &[Places; 2], entry: [Option<u64>; 2]) -> Result<(), Failed> 
         "went back to entry {}, which ends with run {}\n{}",
         entry[0].unwrap_or(0),
         earlier[0].last(),
-        wrote(&drafts, books.history())
+        wrote(last.as_ref(), books.history())
     );
-    books.commit(entries, saved, &drafts, &report)
+    let renewal = last.as_ref().map(|run| Renewal {
+        run,
+        replaces: [false; 2],
+    });
+    books.commit(entries, &saved, renewal, &report)
 }

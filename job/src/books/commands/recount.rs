@@ -1,10 +1,10 @@
 //! Counts kept runs again with corrections, and commits the new books with the results of the last run.
 
-use super::Books;
 use super::corrections::Corrector;
 use super::replayer::{Replayed, Replayer, run_at};
 use super::results::{digest_on_disk, path_of, wrote};
 use super::wishes::{Extent, Wishes};
+use super::{Books, Renewal};
 use crate::books::history::{Action, DAMAGED, History, Run, Timeline, runs_text};
 use crate::books::identity::places::is_pipe;
 use crate::books::resume::content::{Found, keep_pipes};
@@ -12,7 +12,7 @@ use crate::books::resume::{self, Start};
 use crate::books::state::Places;
 use crate::describe::job::Job;
 use crate::describe::plan::Plan;
-use crate::run::note_success;
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::pause;
 use pasc_console::report::say;
@@ -56,7 +56,16 @@ pub fn recount(
         correct(&mut books, jobs, &mut plans, &old, wishes)?;
     drop(plans);
     let Some(first) = first.and(other) else {
-        return nothing_to_correct(books.history(), jobs[0], wishes[0]);
+        let histories = &books.histories;
+        let [note, _] = twice(DAMAGED.0, |side| {
+            let note = nothing_to_correct(&histories[side], jobs[side], wishes[side])?;
+            if [first, other][side].is_none() {
+                duties::tick_off(side, Duty::History);
+            }
+            Ok::<_, Failed>(note)
+        })?;
+        say(note);
+        return Ok(());
     };
     let mut new = old.clone();
     (new[0].runs, new[1].runs) = (first_runs, second_runs);
@@ -92,10 +101,10 @@ pub fn recount(
     })?;
     report_others(&histories[0], &old[0], &new[0], first)?;
     if is_dry {
-        note_success();
+        duties::tick_off_if(Duty::History, |side| wishes[side].is_dry);
         return Ok(());
     }
-    let drafts = last.draft_results(histories, wishes[0].replaces)?;
+
     let entries = books.entries(Action::Recount, |side, entry| {
         let timeline = &new[side];
         entry.keeps_runs = timeline.start.runs + first as u64;
@@ -111,9 +120,13 @@ pub fn recount(
     let runs = runs_text(entries[0].keeps_runs + 1, old[0].last());
     let report = format!(
         "recounted {runs}; {back} would take that back\n{}",
-        wrote(&drafts, books.history())
+        wrote(Some(&last), books.history())
     );
-    books.commit(entries, saved, &drafts, &report)
+    let renewal = Renewal {
+        run: &last,
+        replaces: wishes.map(|wishes| wishes.replaces),
+    };
+    books.commit(entries, &saved, Some(renewal), &report)
 }
 
 /// The index of the first run to count again, and all runs as they are to be.
@@ -210,7 +223,11 @@ impl Corrector<'_> {
 }
 
 /// Only a recount that has just ended lets the command go on to new files, because they may be corrections under another name.
-fn nothing_to_correct(history: &History, job: &Job, wishes: &Wishes) -> Result<(), Failed> {
+fn nothing_to_correct(
+    history: &History,
+    job: &Job,
+    wishes: &Wishes,
+) -> Result<&'static str, Failed> {
     let has_recounted = history
         .last
         .as_ref()
@@ -218,9 +235,7 @@ fn nothing_to_correct(history: &History, job: &Job, wishes: &Wishes) -> Result<(
     if wishes.runs.is_some()
         || has_recounted && job.inputs.iter().all(|input| !input.history.reuses_name)
     {
-        say("note: the history has these corrections already");
-        note_success();
-        return Ok(());
+        return Ok("note: the history has these corrections already");
     }
     let [run, all] = ["run", "run --recount=all"].map(|words| history.places.command(words));
     Err(Failed::new(

@@ -2,16 +2,17 @@
 
 use super::replayer::Replayed;
 use crate::books::history::copies::version_of;
-use crate::books::history::{DAMAGED, History, RunResult, Timeline};
+use crate::books::history::{History, RunResult, Timeline};
 use crate::read::unpack;
-use pasc_console::draft::{Draft, create_folder_of};
+use crate::run::effects::{Commit, NewFile};
+use pasc_console::draft::Destination;
 use pasc_console::exit::Failed;
-use pasc_console::sum::Sum;
-use pasc_console::target::{names_descriptor, whole_file};
-use pasc_host::sides::twice;
+
+use pasc_console::target::names_descriptor;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::Write;
+
 use std::path::{Path, PathBuf};
 
 /// How the result files compare with the runs that have last written them.
@@ -75,70 +76,58 @@ pub(super) fn compare_files(history: &History, timeline: &Timeline) -> Result<Fi
     Ok(findings)
 }
 
-/// A sealed draft with the first side's bytes, checked against the second's.
-pub(super) fn draft_of(
-    paths: [&Path; 2],
-    bytes: [&[u8]; 2],
-    private_like: Option<&Path>,
-) -> Result<Draft, Failed> {
-    create_folder_of(paths[0])?;
-    let mut draft = Draft::create(paths, private_like.is_some())?;
-    draft.model = private_like.map(Path::to_owned);
-    draft
-        .write_all(bytes[0])
-        .map_err(|error| draft.failed(&error))?;
-    draft.seal(&Sum::of(bytes[1]))?;
-    Ok(draft)
-}
-
 impl Replayed {
-    /// Drafts its results, apart from numbered ones. A device gets its result at once.
-    pub(super) fn draft_results(
-        &self,
-        histories: &[History; 2],
+    /// Adds one side's results to a commit, apart from numbered ones.
+    pub(super) fn add_results<'a>(
+        &'a self,
+        side: usize,
+        history: &History,
         replaces: bool,
-    ) -> Result<Vec<Draft>, Failed> {
-        let [first, second] = twice(DAMAGED.0, |side| {
-            let results = self.outcome.runs[side].results.iter().enumerate();
-            let history = &histories[side];
-            let path = |result: &RunResult| match history.places.scratch() {
-                Some(folder) => folder.join(&result.message),
-                None => path_of(history, result),
-            };
-            let renewed = results.filter(|(_, result)| !result.is_numbered());
-            Ok::<_, Failed>(Vec::from_iter(
-                renewed.map(|(index, result)| (index, path(result))),
-            ))
-        })?;
-        let mut drafts = Vec::new();
-        for ((index, path), (other, other_path)) in first.iter().zip(&second) {
-            let file = &self.plans[0].results[*index];
-            let bytes = [
-                &*self.outcome.results[0][*index],
-                &self.outcome.results[1][*other],
-            ];
+        commit: &mut Commit<'a>,
+    ) -> Result<(), Failed> {
+        let results = self.outcome.runs[side].results.iter();
+        let files = self.plans[side]
+            .results
+            .iter()
+            .zip(&self.outcome.results[side]);
+        for (result, (file, bytes)) in results.zip(files) {
+            if result.is_numbered() {
+                continue;
+            }
+            let path = renewed_path(history, result);
             if file.is_device() {
-                twice("a result", |side| Ok::<_, Failed>(bytes[side]))?;
-                whole_file(path, bytes[0])?;
+                commit.devices.push((path, bytes.clone()));
             } else {
                 file.protect(replaces)?;
-                drafts.push(draft_of([path, other_path], bytes, None)?);
+                commit
+                    .results
+                    .push(NewFile::new(Destination::new(path), bytes.as_slice()));
             }
         }
-        if drafts.len()
-            != second
-                .iter()
-                .filter(|(index, _)| !self.plans[1].results[*index].is_device())
-                .count()
-        {
-            return Err(DAMAGED.into());
-        }
-        Ok(drafts)
+        Ok(())
+    }
+}
+
+fn renewed_path(history: &History, result: &RunResult) -> PathBuf {
+    match history.places.scratch() {
+        Some(folder) => folder.join(&result.message),
+        None => path_of(history, result),
     }
 }
 
 /// As in "wrote totals.csv, books.state".
-pub(super) fn wrote(drafts: &[Draft], history: &History) -> String {
-    let names = String::from_iter(drafts.iter().map(|draft| format!("{}, ", draft.shown)));
-    format!("wrote {names}{}", history.places.state.display())
+pub(super) fn wrote(run: Option<&Replayed>, history: &History) -> String {
+    let results = run.iter().flat_map(|run| {
+        run.outcome.runs[0]
+            .results
+            .iter()
+            .zip(&run.plans[0].results)
+    });
+    let renewed = results.filter(|(result, file)| !result.is_numbered() && !file.is_device());
+    let names = renewed.map(|(result, _)| format!("{}, ", renewed_path(history, result).display()));
+    format!(
+        "wrote {}{}",
+        String::from_iter(names),
+        history.places.state.display()
+    )
 }

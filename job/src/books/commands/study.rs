@@ -2,12 +2,16 @@
 
 use super::Books;
 use super::replayer::{Replayer, run_at};
-use super::results::draft_of;
 use crate::books::history::{DAMAGED, Run, Timeline};
 use crate::books::resume::Start;
 use crate::describe::plan::{Delivery, Plan};
+use crate::run::apply;
+use crate::run::effects::{Effect, NewFile};
+use pasc_console::draft::Destination;
+use pasc_console::duties::Duty;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_vm::Program;
+use std::collections::BTreeMap;
 use std::path::{Component, Path, PathBuf};
 
 /// `--explain` or `--changes`, for the runs of a history.
@@ -65,7 +69,7 @@ pub fn export(
         .ok_or(DAMAGED)?
         .outcome;
     let histories = &books.histories;
-    let [first, second] = twice_with_files(DAMAGED.0, |side| {
+    let files = twice_with_files(DAMAGED.0, |side| {
         let (run, copies) = (&outcome.runs[side], &histories[side].copies);
         let results = run.results.iter().zip(&outcome.results[side]);
         let mut files =
@@ -95,17 +99,33 @@ pub fn export(
             .for_each(|(path, _)| *path = folders[side].join(&*path));
         Ok(files)
     })?;
-    let state = &books.history().places.state;
-    for ((path, bytes), (other, expected)) in first.iter().zip(&second) {
-        if path.symlink_metadata().is_err() {
-            draft_of([path, other], [bytes, expected], Some(state))?.install()?;
-        } else if std::fs::read(path).ok().as_ref() != Some(expected) {
-            return Err(Failed::file(
-                path.display(),
-                "this file exists with other content; choose an empty folder",
-            ));
+    apply(Vec::new(), |side| {
+        let state = &histories[side].places.state;
+        let mut effects = Vec::new();
+        let mut drafted = BTreeMap::new();
+        for (path, bytes) in &files[side] {
+            let is_same = match drafted.insert(path, bytes) {
+                Some(earlier) => earlier == bytes,
+                None if path.symlink_metadata().is_ok() => {
+                    std::fs::read(path).is_ok_and(|old| old == *bytes)
+                }
+                None => {
+                    let destination = Destination::private_like(path, state);
+                    effects.extend(NewFile::new(destination, bytes.as_slice()).effects());
+                    true
+                }
+            };
+            if !is_same {
+                return Err(Failed::file(
+                    path.display(),
+                    "this file exists with other content; choose an empty folder",
+                ));
+            }
         }
-    }
+        effects.push(Effect::TickOff(Duty::History));
+        Ok(effects)
+    })?;
+    let [first, _] = files;
     Ok(first.into_iter().map(|(path, _)| path).collect())
 }
 

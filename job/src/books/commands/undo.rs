@@ -5,7 +5,7 @@ use super::replayer::Replayer;
 use super::results::path_of;
 use crate::books::history::{Action, DAMAGED, History, Run, Start, Timeline};
 use crate::books::state::Places;
-use crate::run::note_success;
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::say;
 use pasc_host::sides::twice;
@@ -15,16 +15,17 @@ use std::path::Path;
 /// With `wanted`, the last run must have that number.
 pub fn undo(places: &[Places; 2], wanted: [Option<u64>; 2]) -> Result<(), Failed> {
     let books = Books::lock(places)?;
-    if let Some(entry) = books
-        .history()
-        .interrupted()
-        .filter(|entry| entry.action == Action::Undo)
-    {
+    let interrupted = books.histories.each_ref().map(|history| {
+        history
+            .interrupted()
+            .filter(|entry| entry.action == Action::Undo)
+    });
+    if let Some(entry) = interrupted[0] {
         say(format!(
             "finished an interrupted undo, which {}",
             entry.summary
         ));
-        note_success();
+        duties::tick_off_if(Duty::History, |side| interrupted[side].is_some());
         return Ok(());
     }
     let timelines = books.timelines([None; 2])?;
@@ -64,7 +65,7 @@ pub fn undo(places: &[Places; 2], wanted: [Option<u64>; 2]) -> Result<(), Failed
         .iter()
         .map(|file| file.file.clone());
     let report = report(books.history(), &timelines[0], later.collect());
-    books.commit(entries, saved, &[], &report)
+    books.commit(entries, &saved, None, &report)
 }
 
 fn start_after_undo(timeline: &Timeline, wanted: Option<u64>) -> Result<Start, Failed> {

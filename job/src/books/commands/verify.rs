@@ -101,7 +101,6 @@ fn find_entry(history: &History, digest: Option<&str>) -> Result<Option<u64>, Fa
 
 /// Whether two states have the same variables, files and known records.
 fn is_same(stored: &mut Saved, replayed: &mut Saved) -> Result<bool, Failed> {
-    replayed.complete();
     let variables = [stored.variables_sha256()?, replayed.variables_sha256()?];
     let essence = |header: &Header| {
         let entries = header.setup.as_ref().map(|setup| setup.entries);
@@ -114,7 +113,8 @@ fn is_same(stored: &mut Saved, replayed: &mut Saved) -> Result<bool, Failed> {
         )
     };
     let [is_same, _] = twice(DAMAGED.0, |side| {
-        let has_same_header = essence(&stored.headers[side]) == essence(&replayed.headers[side]);
+        let has_same_header =
+            essence(&stored.headers[side]) == essence(&replayed.of_side(side).header);
         Ok::<_, Failed>(has_same_header && variables[0][side] == variables[1][side])
     })?;
     Ok(is_same)

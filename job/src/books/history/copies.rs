@@ -7,6 +7,7 @@ use crate::books::identity::versions::Version;
 use crate::read::feed::OpenCopy;
 use crate::read::intake::{Opener, Source};
 use crate::read::unpack;
+use crate::run::effects::Content;
 use flate2::bufread::GzDecoder;
 use flate2::write::GzEncoder;
 use flate2::{Compression, CrcReader, CrcWriter};
@@ -248,21 +249,34 @@ impl Copies {
     }
 
     /// Those of these contents that are pending, and have no sound copy.
-    pub(crate) fn lacking(&self, wanted: &BTreeSet<&String>) -> Result<Vec<String>, Failed> {
+    pub(crate) fn lacking(&self, wanted: &BTreeSet<&String>) -> Result<Vec<NewCopy<'_>>, Failed> {
         let mut lacking = Vec::new();
-        for sha256 in wanted.iter().filter(|it| self.is_pending(it)) {
-            lacking.extend(self.flaw(sha256)?.map(|_| String::clone(sha256)));
+        for &sha256 in wanted {
+            if self.is_pending(sha256) && self.flaw(sha256)?.is_some() {
+                lacking.push(NewCopy {
+                    copies: self,
+                    sha256: sha256.clone(),
+                });
+            }
         }
         Ok(lacking)
     }
+}
 
-    pub(crate) fn write(&self, sha256: &str, draft: &mut Draft) -> Result<(), Failed> {
-        let name = &self.pending.get(sha256).ok_or(DAMAGED)?.name;
-        let shown = draft.shown.clone();
+/// The copy of a pending content.
+pub(crate) struct NewCopy<'a> {
+    copies: &'a Copies,
+    pub(crate) sha256: String,
+}
+
+impl Content for NewCopy<'_> {
+    fn write(&self, draft: &mut Draft) -> Result<(), Failed> {
+        let name = &self.copies.pending.get(&self.sha256).ok_or(DAMAGED)?.name;
+        let path = draft.path().to_owned();
         let unreadable = |error| Failed::read(name, &error);
-        let unwritable = |error| Failed::write(&shown, &error);
-        let mut input =
-            BufReader::with_capacity(BUFFER_BYTES, self.open(sha256).map_err(unreadable)?);
+        let unwritable = |error| Failed::write(path.display(), &error);
+        let input = self.copies.open(&self.sha256).map_err(unreadable)?;
+        let mut input = BufReader::with_capacity(BUFFER_BYTES, input);
         let file = CrcWriter::new(BufWriter::with_capacity(BUFFER_BYTES, draft));
         let mut member = GzEncoder::new(file, LEVEL);
         while let piece @ [_, ..] = input.fill_buf().map_err(unreadable)? {
@@ -275,5 +289,9 @@ impl Copies {
             file.flush()
         });
         finished.map_err(unwritable)
+    }
+
+    fn is_in(&self, file: &mut dyn Read) -> io::Result<bool> {
+        is_sound(file, &self.sha256)
     }
 }

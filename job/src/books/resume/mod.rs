@@ -16,13 +16,14 @@ use crate::books::history::{self, History, Run};
 use crate::books::identity::Known;
 use crate::books::identity::entries::Stored;
 use crate::books::identity::places::Locator;
-use crate::books::state::commit::Commit;
+use crate::books::state::commit;
 use crate::books::state::format::Header;
 use crate::books::state::saved::Saved;
 use crate::books::state::{self, Carried, DAMAGED, Places, still_changing};
 use crate::describe::job::{Job, numbered};
 use crate::describe::plan::{Delivery, Plan};
 use crate::read::intake;
+use pasc_console::draft::Draft;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::say;
 use pasc_vm::record::stream::Image;
@@ -38,7 +39,7 @@ use survey::Survey;
 pub struct Start {
     pub(crate) image: Option<Image>,
     /// Set if the run is to replace the state.
-    pub(crate) commit: Option<Commit>,
+    pub(crate) lock: Option<Draft>,
 }
 
 impl Start {
@@ -46,18 +47,11 @@ impl Start {
     pub fn schema(&self) -> Option<Schema> {
         Schema::from_bytes(&self.image.as_ref()?.tail.types)
     }
-
-    pub fn saves_state(&self) -> bool {
-        self.commit.is_some()
-    }
 }
 
 impl From<Option<Image>> for Start {
     fn from(image: Option<Image>) -> Start {
-        Start {
-            image,
-            commit: None,
-        }
+        Start { image, lock: None }
     }
 }
 
@@ -68,13 +62,13 @@ pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Resu
         Ok::<_, Failed>((plans[side].delivery == Delivery::Commit, &places[side]))
     })?
     .map(|(commits, _)| commits);
-    let mut commit = commits.then(|| Commit::lock(&places)).transpose()?;
-    let (histories, mut saved) = state::open(&places, commit.as_ref())?;
+    let mut lock = commits.then(|| commit::lock(&places)).transpose()?;
+    let (histories, mut saved) = state::open(&places, lock.as_ref())?;
     content::keep_pipes(plans.each_mut().map(|plan| &mut plan.reading))?;
     let surveys = survey(jobs, plans, &histories, &mut saved)?;
     surveys[0].notes.iter().for_each(say);
     if !surveys[0].has_news {
-        commit = None;
+        lock = None;
     }
     let times = history::now(&histories)?;
     let mut parts =
@@ -104,7 +98,7 @@ pub fn open(jobs: [&Job; 2], places: [Places; 2], plans: &mut [Plan; 2]) -> Resu
         .for_each(say);
     Ok(Start {
         image: saved.image,
-        commit,
+        lock,
     })
 }
 

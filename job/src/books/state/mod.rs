@@ -7,14 +7,17 @@ pub(crate) mod commit;
 pub mod format;
 pub(crate) mod places;
 pub(crate) mod saved;
+mod unlocked;
 
 pub use carried::Carried;
 pub use places::Places;
+pub use unlocked::read_undisturbed;
 
 use crate::books::history::History;
 use crate::describe::job::history_of;
-use commit::Commit;
+use crate::run::apply;
 use format::{Flaw, Header};
+use pasc_console::draft::Draft;
 use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_host::guard::Damaged;
 use pasc_traces::shown;
@@ -28,8 +31,17 @@ pub(crate) const DAMAGED: Damaged = Damaged("the saved state");
 /// Reads the state of a job, and checks that it is the last one in its history. Only a command with the lock can add to that.
 pub(crate) fn open(
     places: &[Places; 2],
-    lock: Option<&Commit>,
+    lock: Option<&Draft>,
 ) -> Result<([History; 2], Saved), Failed> {
+    if lock.is_none() {
+        return read_undisturbed(&places[0], || read_books(places, false));
+    }
+    let (histories, saved) = read_books(places, true)?;
+    apply(Vec::new(), |side| Ok(histories[side].finish_interrupted()))?;
+    Ok((histories, saved))
+}
+
+fn read_books(places: &[Places; 2], may_write: bool) -> Result<([History; 2], Saved), Failed> {
     let mut histories = twice_with_files(DAMAGED.0, |side| History::list(&places[side]))?;
     let [exists, _] = twice_with_files(DAMAGED.0, |side| histories[side].find_state())?;
     let mut saved = Saved::default();
@@ -40,13 +52,11 @@ pub(crate) fn open(
             |flaw| refusal(&places[0].old, flaw, &places[0].history_command("rebuild")),
         )?;
     }
-    let may_write = lock.is_some();
+
     twice_with_files(DAMAGED.0, |side| {
         histories[side].follow(&saved.headers[side], may_write)
     })?;
-    if may_write {
-        commit::finish_interrupted(&histories)?;
-    }
+
     Ok((histories, saved))
 }
 

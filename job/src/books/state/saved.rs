@@ -3,9 +3,11 @@
 use super::DAMAGED;
 use super::format::{self, Flaw, Header};
 use crate::books::identity::entries::Stored;
+use crate::run::effects::Content;
+use pasc_console::draft::Draft;
 use pasc_console::exit::{Failed, twice_with_files};
 use pasc_host::guard::Damaged;
-use pasc_host::sides::{both, twice};
+use pasc_host::sides::twice;
 use pasc_traces::dump_line::inner_types;
 use pasc_traces::json;
 use pasc_vm::record::contents::{Contents, Item};
@@ -68,25 +70,17 @@ impl Saved {
         }
     }
 
-    /// Puts the checksum of the entries into each header. A replay leaves that to its end.
-    pub(crate) fn complete(&mut self) {
-        both(|side| {
-            if let Some(setup) = &mut self.headers[side].setup {
-                setup.entries = self.entries[side].checksum();
-            }
-        });
-    }
-
-    /// Writes the first side's bytes.
-    pub(crate) fn write(&self, out: &mut dyn Write) -> io::Result<()> {
-        format::write(out, &self.headers[0], &self.entries[0], self.image.as_ref())
-    }
-
-    /// Whether these bytes are a sound state with the second side's header.
-    pub(crate) fn is_in(&self, input: &mut dyn Read) -> io::Result<bool> {
-        match format::verify(input) {
-            Err(Flaw::Unreadable(error)) => Err(error),
-            found => Ok(found.is_ok_and(|header| header == self.headers[1])),
+    /// One side's view of the file. Only this puts the checksum of the entries into the header, so a replay does not pay for it.
+    pub(crate) fn of_side(&self, side: usize) -> NewState<'_> {
+        let mut header = self.headers[side].clone();
+        let entries = &self.entries[side];
+        if let Some(setup) = &mut header.setup {
+            setup.entries = entries.checksum();
+        }
+        NewState {
+            header,
+            entries,
+            image: self.image.as_ref(),
         }
     }
 
@@ -108,6 +102,32 @@ impl Saved {
             self.image = Some(Image { head, words, tail });
             digest.ok_or(DAMAGED)
         })
+    }
+}
+
+pub(crate) struct NewState<'a> {
+    pub(crate) header: Header,
+    entries: &'a Stored,
+    image: Option<&'a Image>,
+}
+
+impl NewState<'_> {
+    pub(crate) fn write_to(&self, out: &mut dyn Write) -> io::Result<()> {
+        format::write(out, &self.header, self.entries, self.image)
+    }
+}
+
+impl Content for NewState<'_> {
+    fn write(&self, draft: &mut Draft) -> Result<(), Failed> {
+        self.write_to(draft).map_err(|error| draft.failed(&error))
+    }
+
+    /// The header has the checksums of all other parts.
+    fn is_in(&self, file: &mut dyn Read) -> io::Result<bool> {
+        match format::verify(file) {
+            Err(Flaw::Unreadable(error)) => Err(error),
+            found => Ok(found.is_ok_and(|header| header == self.header)),
+        }
     }
 }
 

@@ -1,8 +1,5 @@
 //! Tells a label such as `Closing balance` from a name such as `Total Wine`. Words only add to the evidence of a file's structure.
 
-use foldhash::HashMap;
-use std::sync::LazyLock;
-
 /// In lower case.
 const TOTALS: &str = "total totals subtotal grandtotal sum summe gesamt gesamtsumme gesamtbetrag gesamtergebnis ergebnis endsumme insgesamt \
     zwischensumme totaal eindtotaal totale totalt totaux summa suma razem celkem összesen toplam yhteensä итого всего 合計 合计 \
@@ -17,18 +14,49 @@ const FILLERS: &str = "grand sub net gross all overall general général geral a
 /// No word of a label is as long.
 const MAX_WORD_BYTES: usize = 24;
 
-/// The label that each word is by itself.
-static SORTS: LazyLock<HashMap<&[u8], Label>> = LazyLock::new(|| {
+/// The label that each word is by itself, as a hash table. It is a constant, because both sides of a run read it.
+static SORTS: [(&[u8], Label); SLOTS] = {
+    let mut slots: [(&[u8], Label); SLOTS] = [(b"", Label::None); _];
     let lists = [
         (TOTALS, Label::Total),
         (BALANCES, Label::Balance),
         (FILLERS, Label::None),
     ];
-    let words = lists
-        .into_iter()
-        .flat_map(|(list, label)| list.split(' ').map(move |word| (word.as_bytes(), label)));
-    words.collect()
-});
+    let mut list = 0;
+    while list < lists.len() {
+        let (words, label) = lists[list];
+        let mut rest = words.as_bytes();
+        while !rest.is_empty() {
+            let mut length = 0;
+            while length < rest.len() && rest[length] != b' ' {
+                length += 1;
+            }
+            let (word, after) = rest.split_at(length);
+            let mut slot = slot_of(word);
+            while !slots[slot].0.is_empty() {
+                slot = (slot + 1) % SLOTS;
+            }
+            slots[slot] = (word, label);
+            rest = after.trim_ascii_start();
+        }
+        list += 1;
+    }
+    slots
+};
+const SLOTS: usize = 512;
+
+const fn slot_of(word: &[u8]) -> usize {
+    match word {
+        [first, .., last] => (word.len() * 97 + *first as usize * 31 + *last as usize) % SLOTS,
+        _ => 0,
+    }
+}
+
+fn look_up(word: &[u8]) -> Option<Label> {
+    let slots = (slot_of(word)..).map(|slot| SORTS[slot % SLOTS]);
+    let mut taken = slots.take_while(|(known, _)| !known.is_empty());
+    taken.find_map(|(known, label)| (known == word).then_some(label))
+}
 
 /// From the least to the most telling.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -151,7 +179,7 @@ fn sort_of(word: &str) -> Option<Label> {
         let lower = lower.get_mut(..word.len())?;
         lower.copy_from_slice(word.as_bytes());
         lower.make_ascii_lowercase();
-        return SORTS.get(&*lower).copied();
+        return look_up(lower);
     }
     let mut length = 0;
     for char in word.chars().flat_map(char::to_lowercase) {
@@ -159,7 +187,7 @@ fn sort_of(word: &str) -> Option<Label> {
             .encode_utf8(lower.get_mut(length..length + char.len_utf8())?)
             .len();
     }
-    SORTS.get(&lower[..length]).copied()
+    look_up(&lower[..length])
 }
 
 /// Five bits of an ASCII letter are the same in both cases.

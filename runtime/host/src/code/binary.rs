@@ -3,7 +3,7 @@
 //! A package has its checksum at its end. Any other build records one at its first start, under the id that the linker has given it.
 //! That one leaves out the symbols, which are never loaded.
 
-use super::{FILE_SUMS, SUM_BYTES, mapped_bytes};
+use super::{FILE_SUMS, SUM_BYTES, auxiliary_value, own_mapping};
 use memmap2::MmapOptions;
 use std::ffi::OsString;
 use std::fs::{self, File};
@@ -28,7 +28,7 @@ const BUILD_ID: &[u8] = if cfg!(target_endian = "little") {
 
 /// Describes the damage, if there is any.
 pub(super) fn find_damage() -> io::Result<Option<String>> {
-    let file = File::open("/proc/self/exe")?;
+    let file = open_own_file()?;
     let length = file.metadata()?.len();
     let mut trailer = [0; TRAILER_BYTES as usize];
     let body = length.saturating_sub(TRAILER_BYTES);
@@ -42,7 +42,7 @@ pub(super) fn find_damage() -> io::Result<Option<String>> {
         return Ok(None);
     };
     // A link is made in one step, so it is never seen half written.
-    let sum = checksum(&file, mapped_bytes()?.min(length))?;
+    let sum = checksum(&file, own_mapping()?.1.min(length))?;
     let found = format!("{sum:08x}");
     match record.read_link() {
         Ok(known) if known.as_os_str() != &*found => {
@@ -61,12 +61,18 @@ pub(super) fn find_damage() -> io::Result<Option<String>> {
     Ok(None)
 }
 
+/// After `ld.so pasc`, the executable of the process is the loader. The kernel has then loaded no further one.
+fn open_own_file() -> io::Result<File> {
+    const AT_BASE: usize = 7;
+    if cfg!(target_feature = "crt-static") || auxiliary_value(AT_BASE)? != 0 {
+        return File::open("/proc/self/exe");
+    }
+    File::open(own_mapping()?.0)
+}
+
 fn describe(since: &str, advice: &str) -> String {
-    let path = std::env::current_exe().unwrap_or_default();
-    format!(
-        "{} has changed since {since}, so nothing was run\n   = install pasc again{advice}",
-        path.display()
-    )
+    let (path, _) = own_mapping().unwrap_or_default();
+    format!("{path} has changed since {since}, so nothing was run\n   = install pasc again{advice}")
 }
 
 /// Stripping a file keeps its build id, so the name has its length too.
@@ -109,7 +115,7 @@ fn checksum(file: &File, length: u64) -> io::Result<u32> {
     let mut sums = vec![0];
     for start in (0..length).step_by(WINDOW_BYTES as usize) {
         let bytes = WINDOW_BYTES.min(length - start) as usize;
-        // SAFETY: Linux lets nobody write to a file that is being executed.
+        // SAFETY: the code of this process is mapped from the same file, so nobody may write to it.
         let window = unsafe { MmapOptions::new().offset(start).len(bytes).map(file) }?;
         let (pieces, rest) = window.as_chunks::<SUM_BYTES>();
         for piece in pieces {

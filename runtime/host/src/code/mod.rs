@@ -250,9 +250,9 @@ fn own_address() -> u64 {
     (Pages::open as *const ()).addr() as u64
 }
 
-/// How much of this program's file is mapped, from its start.
+/// The path of this program's file, and how much of it is mapped, from its start.
 #[cfg(target_os = "linux")]
-fn mapped_bytes() -> io::Result<u64> {
+fn own_mapping() -> io::Result<(String, u64)> {
     let maps = fs::read("/proc/self/maps")?;
     let maps = String::from_utf8_lossy(&maps);
     let all = || maps.lines().filter_map(parse);
@@ -260,7 +260,7 @@ fn mapped_bytes() -> io::Result<u64> {
     let (_, own_path, ..) = own.ok_or(io::ErrorKind::NotFound)?;
     let parts = all().filter(|(_, path, ..)| *path == own_path);
     let ends = parts.map(|(.., offset, addresses)| offset + addresses.end - addresses.start);
-    Ok(ends.max().unwrap_or(0))
+    Ok((own_path.to_owned(), ends.max().unwrap_or(0)))
 }
 
 fn at(mut file: &File, offset: u64) -> io::Result<&File> {
@@ -297,6 +297,11 @@ fn parse(line: &str) -> Option<(&str, &str, u64, Range<u64>)> {
 
 fn page_bytes() -> io::Result<usize> {
     const AT_PAGESZ: usize = 6;
+    auxiliary_value(AT_PAGESZ)
+}
+
+/// A value that the kernel has given the process at its start.
+fn auxiliary_value(wanted: usize) -> io::Result<usize> {
     let bytes = fs::read("/proc/self/auxv")?;
     let words = Vec::from_iter(
         bytes
@@ -306,11 +311,7 @@ fn page_bytes() -> io::Result<usize> {
             .copied()
             .map(usize::from_ne_bytes),
     );
-    let found = words
-        .as_chunks()
-        .0
-        .iter()
-        .find(|[key, _]| *key == AT_PAGESZ);
+    let found = words.as_chunks().0.iter().find(|[key, _]| *key == wanted);
     Ok(found.ok_or(io::ErrorKind::Unsupported)?[1])
 }
 

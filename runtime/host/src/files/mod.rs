@@ -1,6 +1,7 @@
 //! The calls of a file system, with the guarantees of POSIX and no more. Any of them can fail. A write survives a power cut
 //! only once its file is synced, and a name only once its directory is.
 
+pub mod links;
 #[cfg(unix)]
 mod real;
 #[cfg(unix)]
@@ -59,6 +60,11 @@ pub trait FileSystem {
     /// Creates a private directory, unless it exists.
     fn create_directory(&self, path: &Path) -> io::Result<()>;
 
+    /// Creates a directory with the usual rights, unless it exists.
+    fn create_open_directory(&self, path: &Path) -> io::Result<()> {
+        self.create_directory(path)
+    }
+
     /// Removes a directory with its content.
     fn remove_directory(&self, path: &Path) -> io::Result<()>;
 
@@ -67,6 +73,11 @@ pub trait FileSystem {
 
     fn is_symlink(&self, _path: &Path) -> bool {
         false
+    }
+
+    /// The one absolute path of a file, even if it does not exist yet.
+    fn resolve(&self, path: &Path) -> PathBuf {
+        path.to_owned()
     }
 
     /// Fails if a file is read-only, or if a rename could not replace it.
@@ -103,7 +114,8 @@ pub trait File: Read + Write + Seek + Send {
     /// Whether it is certain that nobody else has the file open.
     fn is_only_handle(&self) -> bool;
 
-    fn set_rights(&self, _rights: Rights) -> io::Result<()> {
-        Ok(())
+    /// Returns the mode that the file has then.
+    fn set_rights(&self, _rights: Rights) -> io::Result<u32> {
+        Ok(0)
     }
 }

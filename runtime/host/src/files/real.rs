@@ -5,7 +5,7 @@ use nix::libc::{EMFILE, ENFILE, O_NOFOLLOW};
 use std::fs::{self, DirBuilder, File, TryLockError};
 use std::io::{self, Read, Seek, SeekFrom, Write};
 use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 /// Makes a type the file system of this computer.
 pub trait Real {
@@ -88,6 +88,10 @@ impl<T: Real> FileSystem for T {
         DirBuilder::new().mode(0o700).recursive(true).create(path)
     }
 
+    fn create_open_directory(&self, path: &Path) -> io::Result<()> {
+        fs::create_dir_all(path)
+    }
+
     fn remove_directory(&self, path: &Path) -> io::Result<()> {
         fs::remove_dir_all(path)
     }
@@ -104,6 +108,10 @@ impl<T: Real> FileSystem for T {
 
     fn is_symlink(&self, path: &Path) -> bool {
         path.is_symlink()
+    }
+
+    fn resolve(&self, path: &Path) -> PathBuf {
+        super::links::resolved(path)
     }
 
     fn check_replaceable(&self, path: &Path) -> io::Result<()> {
@@ -189,8 +197,9 @@ impl system::File for RealFile {
         is_only_handle(&self.file)
     }
 
-    fn set_rights(&self, wanted: Rights) -> io::Result<()> {
-        rights::set(&self.file, wanted)
+    fn set_rights(&self, wanted: Rights) -> io::Result<u32> {
+        rights::set(&self.file, wanted)?;
+        Ok(self.file.metadata()?.mode())
     }
 }
 

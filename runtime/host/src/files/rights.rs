@@ -1,6 +1,7 @@
 //! Owners, modes and access lists of real files. Where a right cannot be copied, the new file gets fewer.
 
 use super::Rights;
+use crate::guard::{Damaged, agree, both};
 use nix::errno::Errno;
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{AccessFlags, access};
@@ -17,16 +18,18 @@ const SEARCH: u32 = 0o011;
 const READ: u32 = 0o444;
 const STICKY: u32 = 0o1000;
 
-/// The mode of an ordinary new file. Reading the mask sets it, so another thread may briefly create a more private file.
-static USUAL_MODE: LazyLock<u32> = LazyLock::new(|| {
-    let mask = umask(Mode::S_IRWXG | Mode::S_IRWXO);
-    umask(mask);
-    #[allow(
-        clippy::useless_conversion,
-        reason = "the types differ between systems"
-    )]
-    let mask = u32::from(mask.bits());
-    0o666 & !mask
+/// The mode of an ordinary new file, read twice. Reading the mask sets it, so another thread may briefly create a more private file.
+static USUAL_MODES: LazyLock<[u32; 2]> = LazyLock::new(|| {
+    both(|_| {
+        let mask = umask(Mode::S_IRWXG | Mode::S_IRWXO);
+        umask(mask);
+        #[allow(
+            clippy::useless_conversion,
+            reason = "the types differ between systems"
+        )]
+        let mask = u32::from(mask.bits());
+        0o666 & !mask
+    })
 });
 
 pub(super) fn set(file: &File, rights: Rights) -> io::Result<()> {
@@ -65,7 +68,8 @@ fn copy(file: &File, model: &Path) -> io::Result<u32> {
 }
 
 fn within(file: &File, inputs: &[PathBuf]) -> io::Result<u32> {
-    let (mut mode, group) = (*USUAL_MODE, file.metadata()?.gid());
+    let [mut mode, _] = agree("the umask", USUAL_MODES.map(Ok::<_, Damaged>))?;
+    let group = file.metadata()?.gid();
     for path in inputs {
         let needed = if path.is_dir() { SEARCH } else { READ };
         match path.metadata() {

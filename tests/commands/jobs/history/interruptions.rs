@@ -1,6 +1,6 @@
 //! Each command that changes a history is killed, fails, or has a rival.
 
-use super::super::commit::{faults, traced, waiting_run};
+use super::super::commit::{faults, stopped_after, traced, waiting_run};
 use super::*;
 use crate::common::command;
 use std::process::Stdio;
@@ -188,5 +188,26 @@ fn two_commands_at_once_count_as_one_after_the_other() {
             );
             desk.must("history verify");
         }
+    }
+}
+
+#[test]
+#[ignore = "second tier: needs strace"]
+fn a_commit_between_the_looks_of_the_two_sides_is_no_sign_of_corruption() {
+    let desk = Desk::shop("overtaken");
+    let readers = [
+        ("history", "keeps runs 1 to 4"),
+        ("history verify", "replayed runs 1 to 5"),
+        ("history show 6", "run 6 counted"),
+        ("run --dry-run --allow nothing-new", "rows,cents\n7,333"),
+    ];
+    for (day, (line, expected)) in (4..).zip(readers) {
+        desk.order(day, 1);
+        // The second call finds the end of the first side's listing.
+        let reader = stopped_after(&desk, line, "books.history", "getdents64", 2);
+        desk.must("run");
+        let ran = reader.finish();
+        assert_eq!(ran.code, 0, "{line}: {}", ran.err);
+        assert_has(&ran.out, expected);
     }
 }

@@ -4,7 +4,7 @@ use super::input::PresentInput;
 use super::snapshot::Snapshot;
 use pasc_console::exit::Failed;
 use pasc_host::guard::Damaged;
-use pasc_job::run::{World, check_invariant, invariants};
+use pasc_job::run::{World, check_invariant, final_invariants, invariants};
 use pasc_traces::doubt::Cause;
 use pasc_traces::phrase;
 use pasc_vm::extension::observer;
@@ -123,7 +123,7 @@ impl Invariants {
         if !self.applies_to(snapshot) {
             return Ok(());
         }
-        for doubt in world.final_invariants()? {
+        for doubt in world.agree_on("the result of an invariant", final_invariants)? {
             if fails(world, doubt.cause) {
                 return Err(world.violated(doubt.text()));
             }

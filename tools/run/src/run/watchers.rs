@@ -114,7 +114,6 @@ impl<'a> Watcher<'a> for Watchers<'a> {
         let can_fail = injects_faults || is_test || is_question || !self.comparisons.is_empty();
         Role {
             follows_inputs: can_fail || self.tools.invariants == When::Always,
-            injects_faults,
             can_fail,
             is_test,
             is_question,

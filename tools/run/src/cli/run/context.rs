@@ -7,6 +7,7 @@ use crate::compare::{Builds, Effort};
 use crate::coverage::Coverage;
 use crate::load;
 use crate::run::{Snapshots, Tools, When, run_watched};
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record, say};
 use pasc_console::review::Review;
@@ -30,8 +31,6 @@ pub(super) struct Context<'a> {
     pub(super) transcript: Option<&'a RefCell<String>>,
     /// Gets the lines that ran, instead of a report.
     pub(super) coverage: Option<&'a RefCell<Coverage>>,
-    /// Whether the command has done other work, so that the run may find nothing new.
-    pub(super) is_sequel: bool,
 }
 
 impl<'a> Context<'a> {
@@ -43,7 +42,6 @@ impl<'a> Context<'a> {
             command: None,
             transcript: None,
             coverage: None,
-            is_sequel: false,
         }
     }
 }
@@ -124,12 +122,16 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
             .for_each(|plan| plan.policy.recording = Some(command.clone()));
     }
     let start = plan::resume(both, &mut plans, context.node)?;
-    if context.is_sequel && !start.saves_state() && plans[1].delivery != Delivery::Commit {
+    let is_superfluous =
+        |side: usize| both[side].has_sequel() && plans[side].delivery != Delivery::Commit;
+    if is_superfluous(0) {
         let doubts = plans[0].reading.doubts.iter();
         for doubt in doubts.filter(|doubt| doubt.cause == Cause::OutdatedResult) {
             say(format!("note: {}", doubt.text()));
         }
-        pasc_job::run::note_success();
+        for duty in [Duty::Results, Duty::Run] {
+            duties::tick_off_if(duty, is_superfluous);
+        }
         return Ok(Code::Done);
     }
     let subjects = &plans[0].subjects;

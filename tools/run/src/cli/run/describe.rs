@@ -3,6 +3,7 @@
 use super::{RunArgs, parts, recorded};
 use crate::project::may_be_trace;
 use crate::run::{StateForm, StatsForm};
+use pasc_console::duties::Duty;
 use pasc_console::exit::Failed;
 use pasc_host::config::ModeName;
 use pasc_host::sides::has_room_for_second_core;
@@ -172,6 +173,35 @@ impl Request {
         } else {
             Delivery::Print
         }
+    }
+
+    /// Whether it changes the books of its job.
+    pub(super) fn is_real(&self) -> bool {
+        self.delivery() == Delivery::Commit && self.args.scratch.is_none()
+    }
+
+    /// Whether a run follows other work on the history, so that it may find nothing new.
+    pub(super) fn has_sequel(&self) -> bool {
+        self.is_real() && (self.args.recount.looks_at_inputs() || self.args.new_history)
+    }
+
+    /// What the command must have done before it can exit 0.
+    pub(super) fn duties(&self) -> Vec<Duty> {
+        let args = &self.args;
+        let mut duties = Vec::from_iter(args.outcome.as_ref().map(|_| Duty::Outcome));
+        if args.list_parts {
+            return duties;
+        }
+        if args.recount.is_given() || self.has_sequel() {
+            duties.push(Duty::History);
+        }
+        if !args.recount.is_given() || self.has_sequel() {
+            duties.extend([Duty::Results, Duty::Run]);
+            if self.is_real() && self.job.keeps_history.is_some() && self.state_places().is_some() {
+                duties.extend([Duty::Forgetting, Duty::Pruning]);
+            }
+        }
+        duties
     }
 
     pub(super) fn writes_files(&self) -> bool {

@@ -24,6 +24,7 @@ use crate::run::{StateForm, StatsForm};
 use clap::Args;
 use context::{Context, run_reviewed};
 use describe::Request;
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::report::say;
 use pasc_console::review::Review;
@@ -215,6 +216,7 @@ pub trait NodeSupport: Sync {
 pub type ParseAgain<'a> = &'a (dyn Fn() -> Result<RunArgs, Failed> + Sync);
 
 pub fn run(args: &RunArgs, parse: ParseAgain, node: &dyn NodeSupport) -> Result<Code, Failed> {
+    duties::assign(|_| vec![Duty::Run]);
     let again = parse()?;
     let run = || run_both([args, &again], parse, node);
     match (&args.outcome, &again.outcome) {
@@ -239,6 +241,7 @@ fn run_both(
         pasc_traces::inputs::release(expected);
     }
     let mut requests = both_requests(|side| Request::new(both[side]))?;
+    duties::assign(|side| requests[side].duties());
     if args.list_parts {
         return parts::list(&requests[0].job);
     }
@@ -268,7 +271,7 @@ fn run_both(
     } else if request.delivery() == Delivery::Print && request.writes_files() {
         say("note: this was a dry run, which wrote no file");
     }
-    pasc_job::run::confirm_success(ended).map_err(|failed| recorded::explain(failed, request))
+    ended.map_err(|failed| recorded::explain(failed, request))
 }
 
 /// The two sides list the folders in turn, so a file that arrives in between makes them disagree. In that case, both list them again.

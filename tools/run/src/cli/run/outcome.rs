@@ -1,13 +1,15 @@
 //! `--outcome`: describes a run as JSON, however it ends.
 
-use pasc_console::draft::{Draft, create_folder_of};
+use pasc_console::draft::{Destination, Draft, real_disk};
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::errors_of;
-use pasc_console::sum::Sum;
+use pasc_job::run::apply;
+use pasc_job::run::effects::{Effect, NewFile};
 use pasc_job::run::summary::{self, Remark, Summary};
 use pasc_traces::bounded::read_text;
 use serde::{Deserialize, Serialize};
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind;
 use std::path::Path;
 
 const FORMAT: u64 = 1;
@@ -46,8 +48,8 @@ pub(super) fn describe(
     if path.as_os_str() == "-" || path.exists() && !path.is_file() {
         return Err(Failed::usage("`--outcome` needs a regular file"));
     }
-    create_folder_of(path)?;
-    let mut draft = Draft::create(paths, false)?;
+    let destinations = paths.map(Destination::new);
+    let mut draft = Draft::create_with_folder(&real_disk()?, destinations.each_ref())?;
     // After a kill, an earlier outcome must not pass for this one.
     match std::fs::remove_file(path.canonicalize().as_deref().unwrap_or(path)) {
         Err(error) if error.kind() != ErrorKind::NotFound => {
@@ -55,10 +57,10 @@ pub(super) fn describe(
         }
         _ => {}
     }
-    // A flipped bit can make up a failure with any code.
+
     let (code, errors) =
-        errors_of(|| run().unwrap_or_else(|failed| failed.report().max(Code::Found)));
-    let [text, expected] = summary::take().map(|summary| {
+        errors_of(|| duties::code_before_outcome(run().unwrap_or_else(|failed| failed.report())));
+    let texts = summary::take().map(|summary| {
         let outcome = Outcome {
             pasc_outcome: FORMAT,
             version: env!("CARGO_PKG_VERSION").to_owned(),
@@ -68,17 +70,15 @@ pub(super) fn describe(
         };
         serde_json::to_string_pretty(&outcome).unwrap_or_default() + "\n"
     });
-    // After a failure, the sides may have come to different points.
-    let mut sum = Sum::default();
-    sum.add(if code == Code::Done { &expected } else { &text }.as_bytes());
-    let written = draft
-        .write_all(text.as_bytes())
-        .map_err(|error| draft.failed(&error));
-    let checked = written
-        .and_then(|()| draft.seal(&sum))
-        .and_then(|()| draft.install())
-        .map(|()| code);
-    checked.map_err(|mut failed: Failed| {
+    let written = apply(vec![&mut draft], |side| {
+        // After a failure, the sides may have come to different points.
+        let text = &texts[if code == Code::Done { side } else { 0 }];
+        let mut effects =
+            Vec::from(NewFile::new(destinations[side].clone(), text.as_bytes()).effects());
+        effects.push(Effect::TickOff(Duty::Outcome));
+        Ok(effects)
+    });
+    written.map(|()| code).map_err(|mut failed: Failed| {
         failed.text += format!(
             "\n   = the run itself has ended with exit code {}",
             code as u8

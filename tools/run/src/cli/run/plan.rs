@@ -74,6 +74,8 @@ fn plan(
     }
     plan.reports = reports(args.state, args.stats);
     plan.replaces = args.replace;
+    plan.needs_state = request.state_places().is_some() || args.from.is_some();
+    plan.injects_faults = !args.flip.is_empty();
     if args.outcome.is_some() {
         plan.keep_summary(request.job.sha256(programs));
     }

@@ -14,7 +14,7 @@ use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
 use pasc_job::books::commands::{self, Changes, Extent, Hooks, Wishes};
 use pasc_job::books::state::Places;
-use pasc_job::describe::plan::Delivery;
+
 use std::ops::RangeInclusive;
 
 const HEADING: &str = "Recount options";
@@ -53,7 +53,7 @@ impl RecountArgs {
 }
 
 /// Carries out a run, after a recount or a new history if that is asked for, and then lets the history forget old runs.
-pub(super) fn with_history(both: [&Request; 2], mut context: Context) -> Result<Code, Failed> {
+pub(super) fn with_history(both: [&Request; 2], context: Context) -> Result<Code, Failed> {
     let [request, _] = both;
     if let Some(conflict) = request.conflict() {
         return Err(Failed::usage(conflict));
@@ -65,20 +65,16 @@ pub(super) fn with_history(both: [&Request; 2], mut context: Context) -> Result<
         return run_reviewed(both, &context);
     };
     let mut places = [first, second];
-    let is_real = both
-        .iter()
-        .all(|it| it.delivery() == Delivery::Commit && it.args.scratch.is_none());
+    let is_real = both.iter().all(|request| request.is_real());
     if request.args.recount.is_given() {
         recount(both, &places)?;
-        if !is_real || both.iter().all(|it| !it.args.recount.looks_at_inputs()) {
+        if !request.has_sequel() {
             return Ok(Code::Done);
         }
-        context.is_sequel = true;
     } else if request.args.new_history && is_real {
         places.iter_mut().for_each(|it| it.starts_history = true);
         commands::start_history(&places)?;
         places.iter_mut().for_each(|it| it.starts_history = false);
-        context.is_sequel = true;
     }
     let code = run_reviewed(both, &context)?;
     if let [Some(first), Some(second)] = both.map(|it| it.job.keeps_history)

@@ -6,14 +6,14 @@ mod show;
 use crate::cli::inspect::InspectArgs;
 use crate::cli::run::job_file_at;
 use clap::{Args, Subcommand};
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::output::Standard;
 use pasc_host::guard::Damaged;
 use pasc_job::books::commands::{self, Books};
-use pasc_job::books::state::Places;
+use pasc_job::books::state::{Places, read_undisturbed};
 use pasc_job::describe::file;
 use pasc_job::run::code_check;
-use pasc_job::run::{confirm_success, note_success};
 use std::path::{Path, PathBuf};
 
 const EXAMPLES: &str = "\
@@ -76,8 +76,12 @@ enum Action {
 
 /// `again` are the same arguments, parsed once more for the second side.
 pub fn history(args: &HistoryArgs, again: &HistoryArgs) -> Result<Code, Failed> {
-    code_check::start();
     let both = [args, again];
+    duties::assign(|side| match both[side].action {
+        Some(Action::Forget { .. }) => vec![Duty::Forgetting, Duty::Pruning],
+        _ => vec![Duty::History],
+    });
+    code_check::start();
     let places = twice_with_files("an argument", |side| Ok((places(both[side])?, both[side])))?;
     let places = places.map(|(places, _)| places);
     if args.inspect.is_given() && args.action.is_some() {
@@ -90,13 +94,15 @@ pub fn history(args: &HistoryArgs, again: &HistoryArgs) -> Result<Code, Failed> 
             let books = Books::read(&places)?;
             question::ask(&books, &books.timelines([None; 2])?, &args.inspect, None)
         }
-        (None, None) => show::list(&Books::read(&places)?),
+        (None, None) => read_undisturbed(&places[0], || show::list(&Books::read(&places)?)),
         (Some(Action::Show(first)), Some(Action::Show(second))) => {
             show::show(&Books::read(&places)?, [first, second])
         }
-        (Some(Action::Verify { digest }), Some(Action::Verify { digest: other })) => print_both(
-            &commands::verify(&places, [digest.as_deref(), other.as_deref()])?,
-        ),
+        (Some(Action::Verify { digest }), Some(Action::Verify { digest: other })) => {
+            print_both(&read_undisturbed(&places[0], || {
+                commands::verify(&places, [digest.as_deref(), other.as_deref()])
+            })?)
+        }
         (Some(Action::Undo { run }), Some(Action::Undo { run: other })) => {
             commands::undo(&places, [*run, *other])
         }
@@ -108,7 +114,7 @@ pub fn history(args: &HistoryArgs, again: &HistoryArgs) -> Result<Code, Failed> 
         }
         _ => Err(Damaged("an argument").into()),
     };
-    confirm_success(ended.map(|()| Code::Done))
+    ended.map(|()| Code::Done)
 }
 
 fn places(args: &HistoryArgs) -> Result<Places, Failed> {
@@ -125,5 +131,7 @@ fn places(args: &HistoryArgs) -> Result<Places, Failed> {
 fn print_both(texts: &[String; 2]) -> Result<(), Failed> {
     let mut out = Standard::unlocked();
     out.write_both(texts.each_ref().map(String::as_bytes))?;
-    out.flush().map(|()| note_success())
+    out.flush()?;
+    duties::tick_off_if(Duty::History, |side| out.has_written_all(side));
+    Ok(())
 }

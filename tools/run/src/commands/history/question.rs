@@ -4,6 +4,7 @@ use crate::cli::inspect::InspectArgs;
 use crate::compare::Effort;
 use crate::load::{self, Build};
 use crate::run::{Question, Selector, Snapshots, Tools, When, run_watched};
+use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{record, say};
 use pasc_console::review::Review;
@@ -11,7 +12,6 @@ use pasc_job::books::commands::{self, Books};
 use pasc_job::books::history::{Run, Timeline};
 use pasc_job::books::resume::Start;
 use pasc_job::describe::plan::Plan;
-use pasc_job::run::note_success;
 use pasc_vm::Program;
 use pasc_vm::extension::observer;
 use std::path::Path;
@@ -62,7 +62,7 @@ pub(super) fn ask(
         };
         return Err(inquiry.refusal.unwrap_or_else(unknown));
     }
-    note_success();
+    duties::tick_off_if(Duty::History, |_| inquiry.answers > 0);
     Ok(())
 }
 

@@ -7,7 +7,7 @@ use pasc_console::exit::{Failed, twice_with_files};
 use pasc_console::report::{aligned, count_grouped, grouped, printable, quoted, say};
 use pasc_job::books::commands::{self, Books};
 use pasc_job::books::history::{Action, History, Run, Timeline};
-use pasc_job::run::note_success;
+
 use pasc_traces::shown;
 use std::path::{Path, PathBuf};
 
@@ -98,7 +98,7 @@ pub(super) fn show(books: &Books, both: [&ShowArgs; 2]) -> Result<(), Failed> {
             "wrote {}",
             Vec::from_iter(paths.iter().map(|path| path.display().to_string())).join(", ")
         ));
-        note_success();
+
         return Ok(());
     }
     print_both(

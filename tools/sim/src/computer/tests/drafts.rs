@@ -1,37 +1,51 @@
-//! The routine that replaces results and states, while the process dies or a call of the disk fails.
+//! The routine that commits the results, the history and the state of a job, while the process dies or a call of the disk fails.
 
 use super::super::{Ending, Errors};
 use super::{Disk, Rig, lock};
-use pasc_console::draft::Draft;
+use pasc_console::draft::{self, Destination, Draft};
+use pasc_console::duties::Duty;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::sum::Sum;
-use std::io::Write;
-use std::path::{Path, PathBuf};
+use pasc_job::run::apply_on;
+use pasc_job::run::effects::{Commit, Effect, NewFile};
+use std::path::Path;
 use std::sync::Arc;
 
-const PLACE: &str = "/totals.csv";
-const OLD: &[u8] = b"ann,1\n";
-const NEW: &[u8] = b"ann,1\nbob,2\n";
+const RESULTS: [&str; 2] = ["/totals.csv", "/letters.csv"];
+const STATE: &str = "/books.state";
 
-fn draft(rig: &Rig) -> Result<Draft, Failed> {
-    let places = [PLACE; 2].map(PathBuf::from);
-    Draft::create_on(Arc::new(rig.os()), places, PLACE.to_owned(), false)
+fn disk(rig: &Rig) -> draft::Disk {
+    Arc::new(rig.os())
 }
 
-fn replace(rig: &Rig, bytes: &[u8]) -> Result<(), Failed> {
-    let (mut draft, mut sum) = (draft(rig)?, Sum::default());
-    sum.add(bytes);
-    for piece in bytes.chunks(5) {
-        draft
-            .write_all(piece)
-            .map_err(|error| draft.failed(&error))?;
-    }
-    draft.seal(&sum)?;
-    draft.install()
+/// Commits a run whose files all hold its number.
+fn commit(rig: &Rig, run: u8) -> Result<(), Failed> {
+    let disk = disk(rig);
+    let file = |path: &str| NewFile::new(Destination::new(path), vec![run; 12]);
+    apply_on(&|| Ok(disk.clone()), Vec::new(), |_| {
+        let unfinished = format!("/history/{run}.unfinished");
+        let finished = format!("/history/{run}.json");
+        let commit = Commit {
+            results: RESULTS.map(file).into(),
+            devices: Vec::new(),
+            additions: vec![file(&format!("/history/copies/{run}")), file(&unfinished)],
+            state: Some(file(STATE)),
+            sequel: vec![
+                Effect::Rename {
+                    from: unfinished.into(),
+                    to: finished.clone().into(),
+                },
+                Effect::SyncFolderOf(finished.into()),
+            ],
+        };
+        Ok(commit.effects(Duty::Results))
+    })
 }
 
-fn content(rig: &Rig) -> Vec<u8> {
-    lock(&rig.0).disk.file(Path::new(PLACE)).unwrap().to_vec()
+/// The run that has written a file, which must be whole.
+fn run_of(rig: &Rig, path: &str) -> Option<u8> {
+    let bytes = lock(&rig.0).disk.file(Path::new(path))?.to_vec();
+    assert_eq!(bytes, [bytes[0]; 12], "{path}");
+    Some(bytes[0])
 }
 
 /// Tries a fault at each step, until the steps run out.
@@ -40,38 +54,53 @@ fn survives(add_fault: impl Fn(&Rig, u32), cuts_power: bool) {
     for seed in 0..20 {
         for step in 0.. {
             let rig = Rig::new(Disk::default(), seed);
-            replace(&rig, OLD).unwrap();
+            commit(&rig, 1).unwrap();
             add_fault(&rig, step);
-            let ended = replace(&rig, NEW);
+            let ended = commit(&rig, 2);
             let is_over = ended.is_ok() && lock(&rig.0).has_trouble();
             lock(&rig.0).mend();
             if cuts_power {
                 lock(&rig.0).lose_power();
             }
+            let results = RESULTS.map(|path| run_of(&rig, path).unwrap());
+            let state = run_of(&rig, STATE).unwrap();
+            let finished = run_of(&rig, "/history/2.json");
+            if state == 2 {
+                assert_eq!(results, [2, 2], "step {step}");
+                assert_eq!(run_of(&rig, "/history/copies/2"), Some(2), "step {step}");
+                assert_eq!(
+                    finished.or(run_of(&rig, "/history/2.unfinished")),
+                    Some(2),
+                    "step {step}"
+                );
+            } else {
+                assert_eq!(finished, None, "step {step}");
+            }
             match &ended {
-                Ok(()) => assert_eq!(content(&rig), NEW, "step {step}"),
+                Ok(()) => assert_eq!((state, finished), (2, Some(2)), "step {step}"),
                 Err(failed) => {
                     assert_eq!(failed.code, Code::Io, "step {step}: {}", failed.text);
-                    assert!([OLD, NEW].contains(&&*content(&rig)), "step {step}");
                     failures += 1;
                 }
             }
-            replace(&rig, b"eve,3\n").unwrap();
-            assert_eq!(content(&rig), b"eve,3\n");
+            commit(&rig, 3).unwrap();
+            assert_eq!(RESULTS.map(|path| run_of(&rig, path)), [Some(3); 2]);
+            let mut names = lock(&rig.0).disk.list(Path::new("/")).unwrap();
+            names.sort();
             assert_eq!(
-                lock(&rig.0).disk.list(Path::new("/")).unwrap(),
-                ["totals.csv"]
+                names,
+                ["books.state", "history", "letters.csv", "totals.csv"]
             );
             if is_over {
                 break;
             }
         }
     }
-    assert!(failures >= 20 * 8, "{failures}");
+    assert!(failures >= 20 * 20, "{failures}");
 }
 
 #[test]
-fn a_file_is_old_or_new_after_a_kill_or_a_power_cut_at_any_step() {
+fn a_state_never_runs_ahead_of_its_files_after_a_kill_or_a_power_cut_at_any_step() {
     for ending in [Ending::Kill, Ending::PowerCut] {
         let interrupt = |rig: &Rig, step| lock(&rig.0).interruption = Some((step, ending));
         survives(interrupt, ending == Ending::PowerCut);
@@ -79,7 +108,7 @@ fn a_file_is_old_or_new_after_a_kill_or_a_power_cut_at_any_step() {
 }
 
 #[test]
-fn a_file_is_old_or_new_after_any_call_has_failed() {
+fn a_state_never_runs_ahead_of_its_files_after_any_call_has_failed() {
     let fail = |rig: &Rig, after| {
         let errors = Errors {
             after,
@@ -96,8 +125,8 @@ fn a_file_is_old_or_new_after_any_call_has_failed() {
 #[test]
 fn a_second_run_stays_out() {
     let rig = Rig::new(Disk::default(), 0);
-    let first = draft(&rig).unwrap();
-    assert!(replace(&rig, NEW).is_err_and(|failed| failed.text.plain().contains("another run")));
+    let first = Draft::create(&disk(&rig), [&Destination::new(STATE); 2]).unwrap();
+    assert!(commit(&rig, 1).is_err_and(|failed| failed.text.plain().contains("another run")));
     drop(first);
-    assert!(replace(&rig, NEW).is_ok());
+    assert!(commit(&rig, 1).is_ok());
 }
