@@ -52,14 +52,14 @@ pub fn recount(
     };
     books.require_entry()?;
     let old = books.timelines([None; 2])?;
-    let [(first, first_runs), (other, second_runs)] =
-        correct(&mut books, jobs, &mut plans, &old, wishes)?;
+    let corrected = correct(&mut books, jobs, &mut plans, &old, wishes)?;
     drop(plans);
-    let Some(first) = first.and(other) else {
+    let firsts = corrected.each_ref().map(|(first, _)| *first);
+    let [Some(first), Some(_)] = firsts else {
         let histories = &books.histories;
         let [note, _] = twice(DAMAGED.0, |side| {
             let note = nothing_to_correct(&histories[side], jobs[side], wishes[side])?;
-            if [first, other][side].is_none() {
+            if firsts[side].is_none() {
                 duties::tick_off(side, Duty::History);
             }
             Ok::<_, Failed>(note)
@@ -68,7 +68,7 @@ pub fn recount(
         return Ok(());
     };
     let mut new = old.clone();
-    (new[0].runs, new[1].runs) = (first_runs, second_runs);
+    [(_, new[0].runs), (_, new[1].runs)] = corrected;
     describe(&old[0], &new[0]).iter().for_each(say);
 
     let histories = &books.histories;
@@ -81,6 +81,12 @@ pub fn recount(
         replayer.reproduce_all(&old, first..old[0].runs.len())?;
         replayer.saved = before;
     }
+    let before = replayer.saved.headers.each_ref().map(|header| header.runs);
+    twice(DAMAGED.0, |side| {
+        let kept = firsts[side].ok_or(DAMAGED)? as u64;
+        let is_in_step = before[side] == old[side].start.runs + kept;
+        is_in_step.then_some(()).ok_or(DAMAGED)
+    })?;
     let last = count_again(&mut replayer, &mut new, first, hooks, (jobs[0], wishes[0]))?;
     pause::for_injector();
     let saved = replayer.saved;
@@ -107,6 +113,7 @@ pub fn recount(
 
     let entries = books.entries(Action::Recount, |side, entry| {
         let timeline = &new[side];
+        let first = firsts[side].unwrap_or(0);
         entry.keeps_runs = timeline.start.runs + first as u64;
         entry.runs = timeline.runs[first..].to_vec();
         let runs = runs_text(entry.keeps_runs + 1, timeline.last());
