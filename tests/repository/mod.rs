@@ -106,14 +106,43 @@ fn no_folder_of_a_crate_is_in_an_import_cycle() {
         }
     }
     assert!(imports[&("vm/", "gate")].contains(&("vm/", "lane")));
-    for folder in [
-        ("job/", "read"),
-        ("lang/", "lints"),
-        ("servers/simplekv/rust/", "lua"),
-    ] {
+    for folder in [("lang/", "lints"), ("servers/simplekv/rust/", "lua")] {
         assert!(folders.contains(&folder), "{folder:?}");
     }
+    // The folders of a job are the stages of a record, and not layers: a plan has a part of each, and the books replay runs.
+    folders.retain(|(package, _)| *package != "job/");
     folders.iter().for_each(|it| assert_no_cycle(&imports, it));
+}
+
+#[test]
+fn the_stages_of_a_job_know_neither_the_other_side_nor_the_effects() {
+    let is_stage = |name: &str| {
+        let stages = [
+            "describe",
+            "read",
+            "schedule",
+            "write",
+            "books/identity",
+            "books/ledger",
+        ];
+        let is_in = |folder| name.starts_with(&format!("job/src/{folder}/"));
+        // This makes the two copies of the bytes.
+        stages.into_iter().any(is_in) && !is_in("read/intake")
+    };
+    let reaches_out = |line: &str| {
+        let mut of_run = line.split("crate::run::").skip(1);
+        let paired = [
+            "sides::",
+            "twice(",
+            "twice_with_files(",
+            "agree(",
+            "guard::both",
+        ];
+        paired.iter().any(|name| line.contains(name))
+            || of_run.any(|path| !path.starts_with("machine") && !path.starts_with("shared"))
+    };
+    assert!(files().iter().any(|(name, _)| is_stage(name)));
+    assert_eq!(offences(is_stage, reaches_out), [""; 0]);
 }
 
 pub(crate) fn assert_no_cycle<T: Ord + std::fmt::Debug>(
