@@ -1,43 +1,34 @@
 //! Translates between the keys of a job file and the options that they stand for.
 
 use crate::describe::options::name_in_files;
-use crate::describe::options::settings::Setting;
-use clap::{Arg, ArgAction, Args, Command};
+use crate::describe::options::settings::{Arity, Declaration, Mark, Setting};
 use pasc_traces::phrase::{quoted, toml_value};
-use std::any::TypeId;
 use toml::de::{DeTable, DeValue};
 
-/// The declarations of some options, which say what form a key's value has.
-pub(super) fn declared<T: Args>() -> Command {
-    T::augment_args(Command::new("pasc"))
-}
-
-pub(super) fn find<'c>(options: &'c Command, key: &str) -> Option<&'c Arg> {
-    let is_named = |option: &&Arg| option.get_long().map(name_in_files) == Some(name_in_files(key));
-    options.get_arguments().find(is_named)
+pub(super) fn find<'d>(options: &'d [Declaration], key: &str) -> Option<&'d Declaration> {
+    options
+        .iter()
+        .find(|option| option.name == name_in_files(key))
 }
 
 /// The error says what was expected instead of this value.
-pub(super) fn setting_of(option: &Arg, value: &DeValue) -> Result<Setting, &'static str> {
-    let name = name_in_files(option.get_long().unwrap_or_default());
-    let is_switch = option.get_value_parser().type_id() == TypeId::of::<bool>();
-    let is_repeatable = matches!(option.get_action(), ArgAction::Append);
-    let form = option.get_value_names().and_then(<[_]>::first);
-    let takes_pairs = form.is_some_and(|form| form.contains('='));
+pub(super) fn setting_of(option: &Declaration, value: &DeValue) -> Result<Setting, &'static str> {
+    let is_switch = option.arity == Arity::Switch;
+    let has = |mark| option.marks.contains(&mark);
     let values = match value {
         DeValue::Boolean(true) if is_switch => Some(Vec::new()),
         DeValue::Boolean(false) if is_switch => Some(vec!["false".to_owned()]),
         _ if is_switch => return Err("`true` or `false`"),
-        DeValue::Table(table) if name == "param" => Some(params(table)),
-        DeValue::Table(table) if takes_pairs => pairs(table),
-        DeValue::Array(_) if !is_repeatable => None,
+        DeValue::Table(table) if has(Mark::Params) => Some(params(table)),
+        DeValue::Table(table) if has(Mark::Pairs) => pairs(table),
+        DeValue::Array(_) if option.arity != Arity::Many => None,
         value => scalars(value),
     };
     let values = values.ok_or("a text in quotes or a number")?;
-    let is_delimiter = |char| Some(char) == option.get_value_delimiter();
+    let is_delimiter = |char| char == ',' && has(Mark::Commas);
     let parts = values.iter().flat_map(|value| value.split(is_delimiter));
     Ok(Setting {
-        name: name.to_owned(),
+        name: option.name.clone(),
         values: parts.map(str::to_owned).collect(),
     })
 }

@@ -2,10 +2,9 @@
 
 use super::{Entry, FORMAT, Files, JobFile, Table, Test, keys};
 use crate::describe::options::printing::OutputArgs;
-use crate::describe::options::settings::Settings;
-use crate::describe::options::{InputArgs, JobArgs, RecordedArgs};
+use crate::describe::options::settings::{Declaration, Settings};
+use crate::describe::options::{InputArgs, JobArgs, RecordedArgs, name_for_users};
 use crate::read::intake::command::Command as InputCommand;
-use clap::{Args, Command};
 use pasc_console::exit::Failed;
 use pasc_traces::near::did_you_mean;
 use pasc_traces::spelling::times;
@@ -73,7 +72,7 @@ impl Reader<'_> {
             path: self.path.to_owned(),
             ..JobFile::default()
         };
-        let options = keys::declared::<JobArgs>();
+        let options = JobArgs::declarations();
         for (key, value) in in_order(top) {
             match &**key.get_ref() {
                 "format" => {}
@@ -156,12 +155,8 @@ impl Reader<'_> {
         Ok(program)
     }
 
-    fn tables<T: Args + Settings>(
-        &self,
-        kind: &Key,
-        value: &DeValue,
-    ) -> Result<Vec<Table>, Failed> {
-        let options = &keys::declared::<T>();
+    fn tables<T: Settings>(&self, kind: &Key, value: &DeValue) -> Result<Vec<Table>, Failed> {
+        let options = &T::declarations();
         let mut tables = Vec::new();
         for (name, table) in self.named_tables(kind, value)? {
             let (mut files, mut command, mut parts_of) = (None, None, None);
@@ -242,7 +237,7 @@ impl Reader<'_> {
             inputs: Vec::new(),
             entries: Vec::new(),
         };
-        let options = keys::declared::<RecordedArgs>();
+        let options = RecordedArgs::declarations();
         for (key, value) in in_order(table) {
             match (&**key.get_ref(), value) {
                 ("expect", _) => test.expected = self.one_file(key, value)?,
@@ -286,7 +281,7 @@ impl Reader<'_> {
         &self,
         key: &Key,
         value: &DeValue,
-        options: &Command,
+        options: &[Declaration],
         own_keys: &[&str],
     ) -> Result<Entry, Failed> {
         let name = &**key.get_ref();
@@ -362,21 +357,19 @@ impl Reader<'_> {
 }
 
 /// In TOML, a key that is added at the end of the file lands in the last table.
-fn unknown(name: &str, options: &Command, own_keys: &[&str]) -> String {
-    let is_in = |options: Command| keys::find(&options, name).is_some();
+fn unknown(name: &str, options: &[Declaration], own_keys: &[&str]) -> String {
+    let is_in = |options: Vec<Declaration>| keys::find(&options, name).is_some();
     if ["file", "trace"].contains(&name) {
         "name an input's file with `file` under `[input.NAME]`, or with `input` in a test"
             .to_owned()
-    } else if is_in(keys::declared::<InputArgs>()) || INPUT_KEYS.contains(&name) {
+    } else if is_in(InputArgs::declarations()) || INPUT_KEYS.contains(&name) {
         format!("`{name}` belongs under an `[input.NAME]`")
-    } else if is_in(keys::declared::<OutputArgs>()) {
+    } else if is_in(OutputArgs::declarations()) {
         format!("`{name}` belongs under an `[output.MESSAGE]`, or above the first table")
-    } else if is_in(keys::declared::<JobArgs>()) || OWN_KEYS.contains(&name) {
+    } else if is_in(JobArgs::declarations()) || OWN_KEYS.contains(&name) {
         format!("`{name}` belongs at the top of the file, above the first table")
     } else {
-        let known = options
-            .get_arguments()
-            .filter_map(|option| option.get_long());
+        let known = options.iter().map(|option| name_for_users(&option.name));
         let hint = did_you_mean(name, known.chain(own_keys.iter().copied()));
         format!("unknown key `{name}`{hint}")
     }

@@ -72,129 +72,125 @@ pub enum TextLayout {
 }
 
 // The values stay text, so that a snapshot can record them as they were given.
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct FileArgs {
-    /// Read each record of a table, a workbook, JSON or XML as this message
-    #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
-    pub message: Option<String>,
-    /// Instead of `--as`: take each record's message from this field
-    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
-    pub type_field: Option<String>,
-    /// Take `now` from this field; repeat the option for a date and a time of day in two columns
-    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
-    pub time_field: Vec<String>,
-    /// Take `sender` from this field [default: the sender is `file`]
-    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
-    sender_field: Option<String>,
-    /// Take the message's fields from this object inside each record
-    #[arg(long, value_name = "COLUMN", help_heading = FILES)]
-    pub body_field: Option<String>,
-    /// Read the records from this array inside a JSON object, such as `data.items`, or from these elements of XML
-    #[arg(long, value_name = "PATH", help_heading = FILES)]
-    pub records: Option<String>,
-    /// Read this sheet of a workbook [default: the only one that has values]
-    #[arg(long, value_name = "NAME", help_heading = FILES)]
-    pub sheet: Option<String>,
-    /// Read plain text [default: detect a table or JSON]
-    #[arg(long, value_enum, help_heading = FILES)]
-    pub layout: Option<TextLayout>,
-    /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
-    #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
-    pub delimiter: Option<String>,
-    /// Skip exactly this many lines at the top [default: find the header]
-    #[arg(long, value_name = "COUNT", help_heading = FILES)]
-    pub skip_lines: Option<u64>,
-    /// End the table before the line that starts with this text, or has it in this column; each file must have that line
-    #[arg(long, value_name = "[COLUMN=]TEXT", help_heading = FILES)]
-    pub footer: Option<String>,
-    /// Leave out each row without a date that starts with this label, or each row that has it in this column; can be repeated
-    #[arg(long, value_name = "[COLUMN=]TEXT", help_heading = FILES)]
-    pub skip_row: Vec<String>,
-    /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
-    #[arg(long, help_heading = FILES)]
-    pub no_header: bool,
-    /// With `--no-header`: refuse a table that has another number of columns
-    #[arg(long, value_name = "COUNT", help_heading = FILES)]
-    pub width: Option<u64>,
-    /// Read quotes in a table as ordinary characters
-    #[arg(long, help_heading = FILES)]
-    no_quotes: bool,
-    /// In a quoted cell, read `\"` as a quote and `\\` as a backslash
-    #[arg(long, help_heading = FILES)]
-    backslash_escapes: bool,
-    /// Keep the spaces around cells that are not in quotes
-    #[arg(long, help_heading = FILES)]
-    keep_spaces: bool,
-    /// Remove a `'` in front of a formula's sign, as in `'+north`
-    #[arg(long, help_heading = FILES)]
-    pub unescape: bool,
-    /// Read the cells that a short row lacks as empty
-    #[arg(long, help_heading = FILES)]
-    short_rows: bool,
-    /// Encoding, such as `windows-1252` [default: UTF-8, or what a byte order mark says]
-    #[arg(long, value_name = "NAME", help_heading = FILES)]
-    pub encoding: Option<String>,
-    /// Decimal mark of numbers such as `1,250`: `point` or `comma`; `either` lets a field mix `1.5` and `1,5`
-    #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
-    pub decimal_mark: Vec<String>,
-    /// Allow this currency or unit before or after a number; a field can have several
-    #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES)]
-    pub symbol: Vec<String>,
-    /// Read `19%` in this field as 0.19
-    #[arg(long, value_name = "FIELD", help_heading = FILES)]
-    pub percent: Vec<String>,
-    /// Accept a JSON file in which no record has this field
-    #[arg(long, value_name = "FIELD", help_heading = FILES)]
-    pub rare: Vec<String>,
-    /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
-    #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES)]
-    pub date_order: Vec<String>,
-    /// Also read times in this `strftime` format, such as `%Y%m%d`
-    #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
-    pub date_format: Vec<String>,
-    /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
-    #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES)]
-    time_unit: Vec<String>,
-    /// Zone of times that name none, such as `Europe/Berlin` [default: UTC]
-    #[arg(long, value_name = "[FIELD=]NAME", help_heading = FILES)]
-    pub zone: Vec<String>,
-    /// Which time is meant where that zone's clocks skip or repeat one: `earlier` or `later`
-    #[arg(long, value_name = "[FIELD=]CHOICE", help_heading = FILES)]
-    clock_change: Vec<String>,
-    /// Instead of `--zone`: a fixed offset, such as `+01:00`
-    #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES)]
-    pub utc_offset: Vec<String>,
-    /// Read this text as a missing value, such as `NA`
-    #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
-    pub null: Vec<String>,
-    /// Fill a field from this column: a name, a number from 1, a path such as `data.object.id`, or `@file`, `@line` or `@text`
-    #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES)]
-    pub column: Vec<String>,
-    /// Put the records in order before they run, in memory
-    #[arg(long, value_enum, help_heading = FILES)]
-    pub order: Option<Order>,
-    /// Pass each malformed record to this message, whose fields `file`, `line`, `text` and `reason` describe it
-    #[arg(long, value_name = "MESSAGE", help_heading = FILES)]
-    malformed_as: Option<String>,
-    /// What to do with a record that an earlier file had too [default: fail]
-    #[arg(long, value_enum, help_heading = OVERLAPS)]
-    pub overlap: Option<Overlap>,
-    /// Identify a record by this column, and leave out the known ones; can be repeated
-    #[arg(long, value_name = "COLUMN", help_heading = OVERLAPS)]
-    pub key: Vec<String>,
-    /// Which files are exports of the same records [default: fail if it matters]
-    #[arg(long, value_enum, help_heading = OVERLAPS)]
-    pub source: Option<Scope>,
-    /// Count all records of this file, even if some look like known ones; can be repeated
-    #[arg(long, value_name = "FILE", help_heading = OVERLAPS)]
-    pub count: Vec<String>,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct FileArgs {
+        /// Read each record of a table, a workbook, JSON or XML as this message
+        #[arg(long = "as", value_name = "MESSAGE", help_heading = FILES)]
+        pub message as "as": Option<String>,
+        /// Instead of `--as`: take each record's message from this field
+        #[arg(long, value_name = "COLUMN", help_heading = FILES)]
+        pub type_field: Option<String>,
+        /// Take `now` from this field; repeat the option for a date and a time of day in two columns
+        #[arg(long, value_name = "COLUMN", help_heading = FILES)]
+        pub time_field: Vec<String>,
+        /// Take `sender` from this field [default: the sender is `file`]
+        #[arg(long, value_name = "COLUMN", help_heading = FILES)]
+        sender_field: Option<String>,
+        /// Take the message's fields from this object inside each record
+        #[arg(long, value_name = "COLUMN", help_heading = FILES)]
+        pub body_field: Option<String>,
+        /// Read the records from this array inside a JSON object, such as `data.items`, or from these elements of XML
+        #[arg(long, value_name = "PATH", help_heading = FILES)]
+        pub records: Option<String>,
+        /// Read this sheet of a workbook [default: the only one that has values]
+        #[arg(long, value_name = "NAME", help_heading = FILES)]
+        pub sheet: Option<String>,
+        /// Read plain text [default: detect a table or JSON]
+        #[arg(long, value_enum, help_heading = FILES)]
+        pub layout: Option<TextLayout>,
+        /// Character between columns, or `tab` [default: detect a comma, semicolon, tab or bar]
+        #[arg(long, value_name = "CHARACTER", help_heading = FILES)]
+        pub delimiter: Option<String>,
+        /// Skip exactly this many lines at the top [default: find the header]
+        #[arg(long, value_name = "COUNT", help_heading = FILES)]
+        pub skip_lines: Option<u64>,
+        /// End the table before the line that starts with this text, or has it in this column; each file must have that line
+        #[arg(long, value_name = "[COLUMN=]TEXT", help_heading = FILES)]
+        pub footer: Option<String> => Pairs,
+        /// Leave out each row without a date that starts with this label, or each row that has it in this column; can be repeated
+        #[arg(long, value_name = "[COLUMN=]TEXT", help_heading = FILES)]
+        pub skip_row: Vec<String> => Pairs,
+        /// Read the first row as data; the columns are named `column_1`, `column_2` and so on
+        #[arg(long, help_heading = FILES)]
+        pub no_header: bool,
+        /// With `--no-header`: refuse a table that has another number of columns
+        #[arg(long, value_name = "COUNT", help_heading = FILES)]
+        pub width: Option<u64>,
+        /// Read quotes in a table as ordinary characters
+        #[arg(long, help_heading = FILES)]
+        no_quotes: bool,
+        /// In a quoted cell, read `\"` as a quote and `\\` as a backslash
+        #[arg(long, help_heading = FILES)]
+        backslash_escapes: bool,
+        /// Keep the spaces around cells that are not in quotes
+        #[arg(long, help_heading = FILES)]
+        keep_spaces: bool,
+        /// Remove a `'` in front of a formula's sign, as in `'+north`
+        #[arg(long, help_heading = FILES)]
+        pub unescape: bool,
+        /// Read the cells that a short row lacks as empty
+        #[arg(long, help_heading = FILES)]
+        short_rows: bool,
+        /// Encoding, such as `windows-1252` [default: UTF-8, or what a byte order mark says]
+        #[arg(long, value_name = "NAME", help_heading = FILES)]
+        pub encoding: Option<String>,
+        /// Decimal mark of numbers such as `1,250`: `point` or `comma`; `either` lets a field mix `1.5` and `1,5`
+        #[arg(long, value_name = "[FIELD=]MARK", help_heading = FILES)]
+        pub decimal_mark: Vec<String> => Pairs,
+        /// Allow this currency or unit before or after a number; a field can have several
+        #[arg(long, value_name = "[FIELD=]TEXT", help_heading = FILES)]
+        pub symbol: Vec<String> => Pairs,
+        /// Read `19%` in this field as 0.19
+        #[arg(long, value_name = "FIELD", help_heading = FILES)]
+        pub percent: Vec<String>,
+        /// Accept a JSON file in which no record has this field
+        #[arg(long, value_name = "FIELD", help_heading = FILES)]
+        pub rare: Vec<String>,
+        /// Order of dates such as `03/04/2030`: `dmy`, `mdy` or `ymd`
+        #[arg(long, value_name = "[FIELD=]ORDER", help_heading = FILES)]
+        pub date_order: Vec<String> => Pairs,
+        /// Also read times in this `strftime` format, such as `%Y%m%d`
+        #[arg(long, value_name = "[FIELD=]FORMAT", help_heading = FILES)]
+        pub date_format: Vec<String> => Pairs,
+        /// Unit of a bare number for a time or duration: `d`, `h`, `m`, `s`, `ms`, `us` or `ns`
+        #[arg(long, value_name = "[FIELD=]UNIT", help_heading = FILES)]
+        time_unit: Vec<String> => Pairs,
+        /// Zone of times that name none, such as `Europe/Berlin` [default: UTC]
+        #[arg(long, value_name = "[FIELD=]NAME", help_heading = FILES)]
+        pub zone: Vec<String> => Pairs,
+        /// Which time is meant where that zone's clocks skip or repeat one: `earlier` or `later`
+        #[arg(long, value_name = "[FIELD=]CHOICE", help_heading = FILES)]
+        clock_change: Vec<String> => Pairs,
+        /// Instead of `--zone`: a fixed offset, such as `+01:00`
+        #[arg(long, value_name = "[FIELD=]OFFSET", allow_hyphen_values = true, help_heading = FILES)]
+        pub utc_offset: Vec<String> => Pairs,
+        /// Read this text as a missing value, such as `NA`
+        #[arg(long, value_name = "[FIELD=]TEXT", allow_negative_numbers = true, help_heading = FILES)]
+        pub null: Vec<String> => Pairs,
+        /// Fill a field from this column: a name, a number from 1, a path such as `data.object.id`, or `@file`, `@line` or `@text`
+        #[arg(long, value_name = "FIELD=COLUMN", help_heading = FILES)]
+        pub column: Vec<String> => Pairs,
+        /// Put the records in order before they run, in memory
+        #[arg(long, value_enum, help_heading = FILES)]
+        pub order: Option<Order>,
+        /// Pass each malformed record to this message, whose fields `file`, `line`, `text` and `reason` describe it
+        #[arg(long, value_name = "MESSAGE", help_heading = FILES)]
+        malformed_as: Option<String>,
+        /// What to do with a record that an earlier file had too [default: fail]
+        #[arg(long, value_enum, help_heading = OVERLAPS)]
+        pub overlap: Option<Overlap>,
+        /// Identify a record by this column, and leave out the known ones; can be repeated
+        #[arg(long, value_name = "COLUMN", help_heading = OVERLAPS)]
+        pub key: Vec<String>,
+        /// Which files are exports of the same records [default: fail if it matters]
+        #[arg(long, value_enum, help_heading = OVERLAPS)]
+        pub source: Option<Scope>,
+        /// Count all records of this file, even if some look like known ones; can be repeated
+        #[arg(long, value_name = "FILE", help_heading = OVERLAPS)]
+        pub count: Vec<String> => ForRealRuns,
+    }
 }
-settings!(
-    FileArgs: message as "as", type_field, time_field, sender_field, body_field, records, sheet, layout, delimiter, skip_lines,
-    footer, skip_row, no_header, width, no_quotes, backslash_escapes, keep_spaces, unescape, short_rows, encoding, decimal_mark, symbol,
-    percent, rare, date_order, date_format, time_unit, zone, clock_change, utc_offset, null, column, order, malformed_as, overlap, key,
-    source, count
-);
 
 /// An option about values: its name, what was given, and how to read that.
 type ValueOption<'a> = (

@@ -29,122 +29,127 @@ pub const PROGRAM: &str = "Program options";
 pub const FAULTS: &str = "Fault options";
 
 // All options that a job file can set. A doc comment here would replace the description of the command.
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct JobArgs {
-    /// Format for printing the messages that the program sends [default: jsonl]
-    #[arg(long, value_enum, value_name = "FORMAT")]
-    pub output: Option<Format>,
-    #[command(flatten)]
-    pub print: PrintArgs,
-    #[command(flatten)]
-    pub recorded: RecordedArgs,
-    #[command(flatten)]
-    pub protection: ProtectionArgs,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct JobArgs {
+        /// Format for printing the messages that the program sends [default: jsonl]
+        #[arg(long, value_enum, value_name = "FORMAT")]
+        pub output: Option<Format>,
+        #[command(flatten)]
+        pub print: PrintArgs,
+        #[command(flatten)]
+        pub recorded: RecordedArgs,
+        #[command(flatten)]
+        pub protection: ProtectionArgs,
+    }
 }
-settings!(JobArgs: output, print, recorded, protection);
 
 // The options that can change the verdict of a test. A snapshot records them, in this order.
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct RecordedArgs {
-    #[command(flatten)]
-    pub program: ProgramArgs,
-    /// Run an additional process, which can exchange messages with the others; can be repeated
-    #[arg(long, value_name = "ADDRESS=PROGRAM", value_parser = placement, help_heading = PROGRAM)]
-    pub process: Vec<(String, String)>,
-    /// Seed for the program's random numbers [default: 0]
-    #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]
-    pub seed: Option<u64>,
-    /// Pretend that the process has lost its state and restarted this many times; its messages contain this number [default: 0]
-    #[arg(long, value_name = "COUNT", help_heading = PROGRAM)]
-    pub incarnation: Option<u64>,
-    #[command(flatten)]
-    pub schedule: ScheduleArgs,
-    /// Check the invariants after every message and stop at the first violation
-    #[arg(long = "invariants", overrides_with = "check")]
-    pub check: bool,
-    /// With `--expect`: check the invariants only at the end, instead of after every message
-    #[arg(long)]
-    pub final_invariants: bool,
-    #[command(flatten)]
-    pub doubts: DoubtArgs,
-    #[command(flatten)]
-    pub files: FileArgs,
-    /// Print only the messages of this type; can be repeated
-    #[arg(long, value_name = "MESSAGE")]
-    pub only: Vec<String>,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct RecordedArgs {
+        #[command(flatten)]
+        pub program: ProgramArgs,
+        /// Run an additional process, which can exchange messages with the others; can be repeated
+        #[arg(long, value_name = "ADDRESS=PROGRAM", value_parser = placement, help_heading = PROGRAM)]
+        pub process: Vec<(String, String)> => Pairs,
+        /// Seed for the program's random numbers [default: 0]
+        #[arg(long, value_name = "NUMBER", help_heading = PROGRAM)]
+        pub seed: Option<u64>,
+        /// Pretend that the process has lost its state and restarted this many times; its messages contain this number [default: 0]
+        #[arg(long, value_name = "COUNT", help_heading = PROGRAM)]
+        pub incarnation: Option<u64>,
+        #[command(flatten)]
+        pub schedule: ScheduleArgs,
+        /// Check the invariants after every message and stop at the first violation
+        #[arg(long = "invariants", overrides_with = "check")]
+        pub check: bool,
+        /// With `--expect`: check the invariants only at the end, instead of after every message
+        #[arg(long)]
+        pub final_invariants: bool,
+        #[command(flatten)]
+        pub doubts: DoubtArgs,
+        #[command(flatten)]
+        pub files: FileArgs,
+        /// Print only the messages of this type; can be repeated
+        #[arg(long, value_name = "MESSAGE")]
+        pub only: Vec<String>,
+    }
 }
-settings!(
-    RecordedArgs: program, process, seed, incarnation, schedule, check, final_invariants, doubts, files, only
-);
 
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct DoubtArgs {
-    /// Skip malformed records with a warning, instead of stopping
-    #[arg(long)]
-    pub skip_malformed: bool,
-    /// Accept the doubts that have this cause, everywhere or in one place; can be repeated
-    #[arg(long, value_name = "CAUSE[:FILE[:LINE]]", value_delimiter = ',', value_parser = Allowance::parse)]
-    pub allow: Vec<Allowance>,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct DoubtArgs {
+        /// Skip malformed records with a warning, instead of stopping
+        #[arg(long)]
+        pub skip_malformed: bool => ForRealRuns,
+        /// Accept the doubts that have this cause, everywhere or in one place; can be repeated
+        #[arg(long, value_name = "CAUSE[:FILE[:LINE]]", value_delimiter = ',', value_parser = Allowance::parse)]
+        pub allow: Vec<Allowance> => Commas + ForRealRuns,
+    }
 }
-settings!(DoubtArgs: skip_malformed, allow);
 
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct ProgramArgs {
-    /// Address of the process [default: the program's file name without its extension]
-    #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
-    pub own: Option<String>,
-    /// Set a parameter of the program
-    ///
-    /// Write a duration as `3d`, `bytes` as text or as `hex:00ff`, and collections and records as JSON. If you run several
-    /// processes, ADDRESS/NAME=VALUE sets the parameter only for the process with this address.
-    #[arg(long, verbatim_doc_comment, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
-    pub param: Vec<(String, String)>,
-    /// Set a limit of the virtual machine, such as `outputs=100`
-    ///
-    /// The limits are instructions, call_depth, message_bytes, outputs, temporary_words and state_words.
-    #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
-    pub limit: Vec<(String, String)>,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct ProgramArgs {
+        /// Address of the process [default: the program's file name without its extension]
+        #[arg(long = "self", value_name = "ADDRESS", help_heading = PROGRAM)]
+        pub own as "self": Option<String>,
+        /// Set a parameter of the program
+        ///
+        /// Write a duration as `3d`, `bytes` as text or as `hex:00ff`, and collections and records as JSON. If you run several
+        /// processes, ADDRESS/NAME=VALUE sets the parameter only for the process with this address.
+        #[arg(long, verbatim_doc_comment, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
+        pub param: Vec<(String, String)> => Params + ForRealRuns,
+        /// Set a limit of the virtual machine, such as `outputs=100`
+        ///
+        /// The limits are instructions, call_depth, message_bytes, outputs, temporary_words and state_words.
+        #[arg(long, value_name = "NAME=VALUE", value_parser = assignment, help_heading = PROGRAM)]
+        pub limit: Vec<(String, String)> => Pairs + ForRealRuns,
+    }
 }
-settings!(ProgramArgs: own as "self", param, limit);
 
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct ProtectionArgs {
-    /// Whether to detect corruption; repeat the option to run the trace in each mode [default: hardened]
-    #[arg(long, value_parser = mode::parser())]
-    pub mode: Vec<ModeName>,
-    /// Repair a damaged copy of the state, as a node does, instead of trapping
-    #[arg(long, help_heading = FAULTS)]
-    pub repair: bool,
-    /// Fail unless the run has two physical cores, which catch a core that miscalculates; `=false` uses one [default: two if possible]
-    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = FAULTS)]
-    pub two_cores: Option<bool>,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct ProtectionArgs {
+        /// Whether to detect corruption; repeat the option to run the trace in each mode [default: hardened]
+        #[arg(long, value_parser = mode::parser())]
+        pub mode: Vec<ModeName> => ForRealRuns,
+        /// Repair a damaged copy of the state, as a node does, instead of trapping
+        #[arg(long, help_heading = FAULTS)]
+        pub repair: bool => ForRealRuns,
+        /// Fail unless the run has two physical cores, which catch a core that miscalculates; `=false` uses one [default: two if possible]
+        #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true", help_heading = FAULTS)]
+        pub two_cores: Option<bool> => ForRealRuns,
+    }
 }
-settings!(ProtectionArgs: mode, repair, two_cores);
 
 // The keys of an `[input]` table, besides `file`.
-#[derive(Args, Clone, Default)]
-pub struct InputArgs {
-    #[command(flatten)]
-    pub files: FileArgs,
-    #[command(flatten)]
-    pub history: HistoryArgs,
+settings! {
+    #[derive(Args, Clone, Default)]
+    pub struct InputArgs {
+        #[command(flatten)]
+        pub files: FileArgs,
+        #[command(flatten)]
+        pub history: HistoryArgs,
+    }
 }
-settings!(InputArgs: files, history);
 
 // How an input relates to the files that the job's state has counted.
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct HistoryArgs {
-    /// Every run reads this table, so the state does not remember it
-    #[arg(long)]
-    pub(crate) repeats: bool,
-    /// Each new export has the same name
-    #[arg(long)]
-    pub(crate) reuses_name: bool,
-    /// Each run needs a new file for each of its patterns
-    #[arg(long)]
-    pub(crate) required: bool,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct HistoryArgs {
+        /// Every run reads this table, so the state does not remember it
+        #[arg(long)]
+        pub(crate) repeats: bool,
+        /// Each new export has the same name
+        #[arg(long)]
+        pub(crate) reuses_name: bool,
+        /// Each run needs a new file for each of its patterns
+        #[arg(long)]
+        pub(crate) required: bool,
+    }
 }
-settings!(HistoryArgs: repeats, reuses_name, required);
 
 impl ProtectionArgs {
     pub fn modes(&self) -> &[ModeName] {
@@ -162,6 +167,11 @@ pub(crate) fn name_in_files(name: &str) -> &str {
         "invariants" => "check",
         name => name,
     }
+}
+
+/// The name of a setting on the command line.
+pub fn name_for_users(name: &str) -> &str {
+    if name == "check" { "invariants" } else { name }
 }
 
 /// Refuses options that exclude each other, wherever each of them was set.

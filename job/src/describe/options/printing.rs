@@ -63,37 +63,39 @@ pub enum DurationForm {
     Micros,
 }
 
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct PrintArgs {
-    /// End each line with a running checksum, and add a closing line, so that `pasc verify` can check the output
-    #[arg(long)]
-    pub checksums: bool,
-    /// With `--output bodies` or `csv`: pad decimals and floats to this many places; no number is rounded
-    #[arg(long, value_name = "[FIELD=]COUNT")]
-    pub places: Vec<String>,
-    /// With `--output bodies` or `csv`: how to print a `duration` [default: auto]
-    #[arg(long, value_enum, value_name = "FORM")]
-    pub durations: Option<DurationForm>,
-    /// With `--output csv`: do not put `'` in front of text that a spreadsheet would run as a formula
-    #[arg(long)]
-    pub no_escape: bool,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct PrintArgs {
+        /// End each line with a running checksum, and add a closing line, so that `pasc verify` can check the output
+        #[arg(long)]
+        pub checksums: bool,
+        /// With `--output bodies` or `csv`: pad decimals and floats to this many places; no number is rounded
+        #[arg(long, value_name = "[FIELD=]COUNT")]
+        pub places: Vec<String> => Pairs,
+        /// With `--output bodies` or `csv`: how to print a `duration` [default: auto]
+        #[arg(long, value_enum, value_name = "FORM")]
+        pub durations: Option<DurationForm>,
+        /// With `--output csv`: do not put `'` in front of text that a spreadsheet would run as a formula
+        #[arg(long)]
+        pub no_escape: bool,
+    }
 }
-settings!(PrintArgs: checksums, places, durations, no_escape);
 
 // The keys of an `[output]` table, besides `file`.
-#[derive(Args, Clone, Default, PartialEq)]
-pub(crate) struct OutputArgs {
-    #[arg(long, value_enum)]
-    pub format: Option<Format>,
-    #[command(flatten)]
-    pub print: PrintArgs,
-    #[command(flatten)]
-    pub table: TableArgs,
-    /// Each run may replace it, although no later run sends the same messages.
-    #[arg(long)]
-    pub replaceable: bool,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub(crate) struct OutputArgs {
+        #[arg(long, value_enum)]
+        pub format: Option<Format>,
+        #[command(flatten)]
+        pub print: PrintArgs,
+        #[command(flatten)]
+        pub table: TableArgs,
+        /// Each run may replace it, although no later run sends the same messages.
+        #[arg(long)]
+        pub replaceable: bool,
+    }
 }
-settings!(OutputArgs: format, print, table, replaceable);
 
 impl PrintArgs {
     pub(crate) fn looks(&self, programs: &[&Program]) -> Result<Looks, Failed> {

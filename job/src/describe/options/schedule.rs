@@ -13,16 +13,17 @@ pub enum TimersBy {
     Auto,
 }
 
-#[derive(Args, Clone, Default, PartialEq)]
-pub struct ScheduleArgs {
-    /// Let this much time pass after the last input, such as `1h`
-    #[arg(long, value_name = "DURATION", help_heading = HEADING)]
-    pub advance: Option<String>,
-    /// When to fire timers [default: `trace` if the trace has lines for timers, and otherwise `auto`]
-    #[arg(long, value_enum, value_name = "WHEN", help_heading = HEADING)]
-    pub timers: Option<TimersBy>,
-    /// Stop after this many inputs; an input is a message, a timer that fires, or the start of a process
-    #[arg(long, value_name = "COUNT", help_heading = HEADING)]
-    pub until: Option<u64>,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub struct ScheduleArgs {
+        /// Let this much time pass after the last input, such as `1h`
+        #[arg(long, value_name = "DURATION", help_heading = HEADING)]
+        pub advance: Option<String>,
+        /// When to fire timers [default: `trace` if the trace has lines for timers, and otherwise `auto`]
+        #[arg(long, value_enum, value_name = "WHEN", help_heading = HEADING)]
+        pub timers: Option<TimersBy>,
+        /// Stop after this many inputs; an input is a message, a timer that fires, or the start of a process
+        #[arg(long, value_name = "COUNT", help_heading = HEADING)]
+        pub until: Option<u64>,
+    }
 }
-settings!(ScheduleArgs: advance, timers, until);

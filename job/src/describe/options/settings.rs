@@ -16,8 +16,43 @@ pub struct Setting {
     pub values: Vec<String>,
 }
 
+/// What the table of settings says about one of them, besides its type.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Mark {
+    /// Its values can be `NAME=VALUE`, so a job file can give them as a table.
+    Pairs,
+    /// The same, and a value can be a collection or a record.
+    Params,
+    /// One text can hold several values, with commas between them.
+    Commas,
+    /// A run that writes the results of its job can take it from the command line.
+    ForRealRuns,
+}
+
+/// How many values a setting takes.
+#[derive(Clone, Copy, PartialEq)]
+pub enum Arity {
+    Switch,
+    One,
+    Many,
+}
+
+/// One row of the table of settings.
+pub struct Declaration {
+    pub name: String,
+    pub arity: Arity,
+    pub marks: &'static [Mark],
+}
+
+fn declared(name: &str, arity: Arity, marks: &'static [Mark]) -> Vec<Declaration> {
+    let name = name.to_owned();
+    vec![Declaration { name, arity, marks }]
+}
+
 /// The type of an option, or a struct of options. Each method takes the name that the field has in its struct.
 pub trait Field: Clone + Default {
+    fn declare(name: &str, marks: &'static [Mark]) -> Vec<Declaration>;
+
     fn list(&self, name: &str, all: &mut Vec<Setting>);
 
     /// Returns `None` if the setting is for another field. The error says what is wrong with a value.
@@ -32,6 +67,10 @@ pub trait Field: Clone + Default {
 
 /// A struct of options.
 pub trait Settings: Field {
+    fn declarations() -> Vec<Declaration> {
+        Self::declare("", &[])
+    }
+
     /// Those that are set, in the order of their fields.
     fn settings(&self) -> Vec<Setting> {
         let mut all = Vec::new();
@@ -55,15 +94,31 @@ pub trait Settings: Field {
     }
 }
 
-/// Implements [`Settings`]. The compiler checks that no field is left out.
+/// Declares a struct of options. A field can have another name after `as`, and its [marks](Mark) after `=>`.
 macro_rules! settings {
-    ($options:ident: $($field:ident $(as $name:literal)?),+) => {
+    (
+        $(#[$derive:meta])*
+        $visibility:vis struct $options:ident {
+            $($(#[$attribute:meta])* $field_visibility:vis $field:ident $(as $name:literal)?: $type:ty $(=> $mark:ident $(+ $further:ident)*)?,)+
+        }
+    ) => {
+        $(#[$derive])*
+        $visibility struct $options {
+            $($(#[$attribute])* $field_visibility $field: $type,)+
+        }
+
         impl $crate::describe::options::settings::Settings for $options {}
 
         impl $crate::describe::options::settings::Field for $options {
+            fn declare(_: &str, _: &'static [$crate::describe::options::settings::Mark]) -> Vec<$crate::describe::options::settings::Declaration> {
+                use $crate::describe::options::settings as table;
+                let mut all = Vec::new();
+                $(all.extend(<$type as table::Field>::declare(&settings!(@name $field $($name)?), &[$(table::Mark::$mark $(, table::Mark::$further)*)?]));)+
+                all
+            }
+
             fn list(&self, _: &str, all: &mut Vec<$crate::describe::options::settings::Setting>) {
-                let $options { $($field),+ } = self;
-                $($field.list(&settings!(@name $field $($name)?), all);)+
+                $(self.$field.list(&settings!(@name $field $($name)?), all);)+
             }
 
             fn take_setting(&mut self, _: &str, setting: &$crate::describe::options::settings::Setting) -> Option<Result<(), String>> {
@@ -85,6 +140,10 @@ macro_rules! settings {
 pub(super) use settings;
 
 impl Field for bool {
+    fn declare(name: &str, marks: &'static [Mark]) -> Vec<Declaration> {
+        declared(name, Arity::Switch, marks)
+    }
+
     fn list(&self, name: &str, all: &mut Vec<Setting>) {
         all.extend(self.then(|| listed::<String>(name, &[])));
     }
@@ -111,6 +170,10 @@ impl Field for bool {
 
 /// A switch whose default is neither on nor off.
 impl Field for Option<bool> {
+    fn declare(name: &str, marks: &'static [Mark]) -> Vec<Declaration> {
+        declared(name, Arity::Switch, marks)
+    }
+
     fn list(&self, name: &str, all: &mut Vec<Setting>) {
         let values = if *self == Some(false) {
             vec!["false".to_owned()]
@@ -136,6 +199,10 @@ impl Field for Option<bool> {
 }
 
 impl<T: Value> Field for Option<T> {
+    fn declare(name: &str, marks: &'static [Mark]) -> Vec<Declaration> {
+        declared(name, Arity::One, marks)
+    }
+
     fn list(&self, name: &str, all: &mut Vec<Setting>) {
         all.extend(self.is_some().then(|| listed(name, self.as_slice())));
     }
@@ -159,6 +226,10 @@ impl<T: Value> Field for Option<T> {
 }
 
 impl<T: Value> Field for Vec<T> {
+    fn declare(name: &str, marks: &'static [Mark]) -> Vec<Declaration> {
+        declared(name, Arity::Many, marks)
+    }
+
     fn list(&self, name: &str, all: &mut Vec<Setting>) {
         all.extend((!self.is_empty()).then(|| listed(name, self)));
     }

@@ -13,25 +13,26 @@ use pasc_traces::phrase::{option, switch};
 use pasc_traces::spelling::numbers::Mark;
 use std::collections::BTreeSet;
 
-#[derive(Args, Clone, Default, PartialEq)]
-pub(crate) struct TableArgs {
-    #[arg(long)]
-    pub(crate) delimiter: Option<String>,
-    #[arg(long, value_name = "[FIELD=]MARK")]
-    decimal_mark: Vec<String>,
-    #[arg(long, value_name = "[FIELD=]FORMAT")]
-    date_format: Vec<String>,
-    #[arg(long)]
-    encoding: Option<String>,
-    #[arg(long)]
-    no_header: bool,
-    /// The fields to write, in this order.
-    #[arg(long)]
-    columns: Vec<String>,
-    #[arg(long, value_name = "FIELD=NAME")]
-    column: Vec<String>,
+settings! {
+    #[derive(Args, Clone, Default, PartialEq)]
+    pub(crate) struct TableArgs {
+        #[arg(long)]
+        pub(crate) delimiter: Option<String>,
+        #[arg(long, value_name = "[FIELD=]MARK")]
+        decimal_mark: Vec<String> => Pairs,
+        #[arg(long, value_name = "[FIELD=]FORMAT")]
+        date_format: Vec<String> => Pairs,
+        #[arg(long)]
+        encoding: Option<String>,
+        #[arg(long)]
+        no_header: bool,
+        /// The fields to write, in this order.
+        #[arg(long)]
+        columns: Vec<String>,
+        #[arg(long, value_name = "FIELD=NAME")]
+        column: Vec<String> => Pairs,
+    }
 }
-settings!(TableArgs: delimiter, decimal_mark, date_format, encoding, no_header, columns, column);
 
 impl TableArgs {
     /// Refuses a key that would have no effect, or that would make the result impossible to verify.

@@ -11,22 +11,11 @@ use pasc_job::books::state::Places;
 use pasc_job::describe::file::{self, Changes, JobFile, with_settings_of_job};
 use pasc_job::describe::job::Job;
 use pasc_job::describe::options::printing::Format;
-use pasc_job::describe::options::settings::Settings;
+use pasc_job::describe::options::settings::{Mark, Settings};
+use pasc_job::describe::options::{JobArgs, name_for_users};
 use pasc_job::describe::plan::{Delivery, Plan};
 use pasc_vm::Program;
 use std::path::{Path, PathBuf};
-
-/// The settings of a job that a real run may take from the command line.
-const REAL_OPTIONS: [&str; 8] = [
-    "param",
-    "count",
-    "limit",
-    "allow",
-    "skip-malformed",
-    "mode",
-    "repair",
-    "two-cores",
-];
 
 /// A run with its arguments, and the job that they describe.
 pub(super) struct Request {
@@ -213,12 +202,10 @@ impl Request {
     /// The option that keeps this from being a real run of its job, if any.
     fn experiment(&self) -> Option<String> {
         let args = &self.args;
-        let mut names = args
-            .options
-            .settings()
-            .into_iter()
-            .map(|setting| setting.name);
-        let of_job = names.find(|name| !REAL_OPTIONS.contains(&name.as_str()));
+        let mut real = JobArgs::declarations();
+        real.retain(|option| option.marks.contains(&Mark::ForRealRuns));
+        let mut given = args.options.settings().into_iter();
+        let of_job = given.find(|setting| real.iter().all(|option| option.name != setting.name));
         let others = [
             ("a second `--mode`", self.job.args.protection.mode.len() > 1),
             ("`--from`", args.from.is_some()),
@@ -229,10 +216,7 @@ impl Request {
             ("coverage", args.coverage.is_wanted()),
         ];
         let other = others.into_iter().find(|(_, is_given)| *is_given);
-        let of_job = of_job.map(|name| match name.as_str() {
-            "check" => "`--invariants`".to_owned(),
-            name => format!("`--{name}`"),
-        });
+        let of_job = of_job.map(|setting| format!("`--{}`", name_for_users(&setting.name)));
         of_job.or(other.map(|(name, _)| name.to_owned()))
     }
 
