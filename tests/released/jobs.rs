@@ -183,3 +183,18 @@ fn a_history_with_an_undo_is_verified_and_needs_the_undone_file_again() {
     );
     assert_has(&must(&job, "history verify").out, "replayed runs 1 to 2");
 }
+
+#[test]
+fn a_run_whose_allowance_has_covered_another_file_still_replays() {
+    let job = copy_of("6ff2be6/allowed", "job_allowed");
+    must(&job, "history verify");
+    file(&job, "may 2", "who,cents\neve,40\njoe,some\n");
+    must(&job, "run --recount");
+    assert_eq!(result(&job, "sum.csv"), "cents\n41\n");
+    must(&job, "history verify");
+    file(&job, "may 3", "who,cents\nkim,7\nlee,few\n");
+    assert_has(
+        &pasc(&job, "run --allow malformed:may").err,
+        "error: may 3:3",
+    );
+}
