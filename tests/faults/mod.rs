@@ -7,5 +7,6 @@ mod command;
 mod expiry;
 mod host;
 mod native;
+mod repair;
 mod run;
 mod simulated;

@@ -1,12 +1,16 @@
 //! What a host sees of a process: batches, timers, memory.
 
 use super::bench::{compile, message};
+use pasc_vm::cores::{SecondCore, set_second_core};
+use pasc_vm::error::Refusal;
+use pasc_vm::frame::Frame;
 use pasc_vm::process::{
-    Batch, End, Handled, Hardened, Input, Mode, Options, Outputs, Plain, Process,
+    Batch, End, Handled, Hardened, Input, Location, Mode, Options, Outputs, Plain, Process, Staged,
 };
 use pasc_vm::record::needs_sync;
 use pasc_vm::timer::{self, Order, Setting, start_input};
 use pasc_vm::{Program, Value};
+use std::collections::VecDeque;
 use std::sync::OnceLock;
 
 const PROGRAM: &str = "message Put { key: int, size: int }
@@ -199,4 +203,80 @@ fn heartbeats_that_change_volatile_variables_need_no_sync() {
     let synced: Vec<bool> = Outputs::new(&batch.records).map(needs_sync).collect();
     // The start, a new term and an entry have to last.
     assert_eq!(synced, [true, true, false, true, false]);
+}
+
+struct InTurn;
+
+impl SecondCore for InTurn {
+    fn join(&self, here: &mut dyn FnMut(), there: &mut (dyn FnMut() + Send)) {
+        here();
+        there();
+    }
+}
+
+/// The lanes get inputs that differ only inside a text, so that nothing notices the difference before the commit.
+#[test]
+fn an_output_of_a_batch_has_the_crc_of_the_other_lane() {
+    let echo = compile(
+        "echo.pasc",
+        "message Note { words: text }\non Note(m) { reply m }",
+    );
+    let note = |words: &str| message(&echo, "Note", vec![Value::Text(words.into())]);
+    let frames = ["a note of several words: A", "a note of several words: B"].map(note);
+    let inputs = frames.each_ref().map(|frame| Input::new(1, 0, frame));
+    let sent = |staged: Option<Staged>| match staged.map(|staged| staged.handled) {
+        Some(Handled::Done { outputs, .. }) => outputs.bytes().to_vec(),
+        other => panic!("{other:?}"),
+    };
+    for has_two_cores in [false, true] {
+        let mut process =
+            Process::<Hardened>::start(&echo, &Options::reproducible("self")).unwrap();
+        set_second_core(has_two_cores.then_some(&InTurn));
+        let [first, second] = match process.halves() {
+            Some([mut first, mut second]) => {
+                let mut relay = VecDeque::new();
+                let second = sent(second.stage(&inputs[1], &mut relay));
+                [sent(first.stage(&inputs[0], &mut relay)), second]
+            }
+            None => process.stage(inputs.each_ref()).map(sent),
+        };
+        let committed = process.commit_staged([1; 2]);
+        set_second_core(None);
+        assert_eq!(first.last_chunk::<4>(), second.last_chunk());
+        assert_eq!(Frame::parse(&first).err(), Some(Refusal::Crc));
+        assert!(Frame::parse(&second).is_ok() && committed.is_err());
+    }
+}
+
+#[test]
+fn a_batch_repairs_any_of_the_first_words_of_the_state() {
+    let frames = [put(1, 7), get(1)];
+    let run = |flipped: Option<Location>| {
+        let mut process = process::<Hardened>();
+        process.enable_repair();
+        if let Some(location) = flipped {
+            assert!(process.flip(location, 40));
+        }
+        let mut count = 0;
+        for input in inputs(&frames) {
+            if process.stage([&input; 2])[0].is_some() {
+                count += 1;
+            } else {
+                process.commit_staged([std::mem::take(&mut count); 2])?;
+                process.handle(&input)?;
+            }
+        }
+        process.commit_staged([count; 2])?;
+        process.snapshot()
+    };
+    let right = run(None);
+    assert!(right.is_ok());
+    for (copy, word) in (0..2).flat_map(|copy| (0..16).map(move |word| (copy, word))) {
+        let flipped = run(Some(Location::State { copy, word }));
+        assert!(
+            flipped == right,
+            "copy {copy}, word {word}: {:?}",
+            flipped.err()
+        );
+    }
 }

@@ -1,14 +1,15 @@
 //! Runs many inputs between two meetings of the sides.
 //!
-//! In a batch, each side gives its inputs to its own lane, and prints what that lane sends. Nothing passes between the sides, so on two
-//! cores they work at the same time. At the end, the lanes compare and commit, and the text of both sides is compared as it leaves.
+//! In a batch, each side gives its inputs to its own lane, and prints what that lane sends. Only the outputs' CRCs pass
+//! [between them](relay), so on two cores they work at the same time. At the end, the lanes compare and commit, and the text of both sides is compared as it leaves.
 //!
 //! A batch ends when it is full, or before anything that the world has to deal with: a doubt, an input that fails, `on end`. So no result
-//! depends on where it ends.
+//! depends on where it ends. With `--repair`, it also ends before the run waits for a pipe, because a repair cannot reach a delta log.
 
 use super::foresight::Foresight;
 use super::side::Side;
-use super::{World, prompt};
+use super::{World, prompt, relay};
+use crate::read::intake::Gauge;
 use crate::run::code_check;
 use crate::run::machine::{Machines, ended};
 use crate::schedule::Action;
@@ -82,6 +83,9 @@ struct Runner<'r, 'a> {
     /// The steps that are left. Those that lead to no input count too, so that the run stays responsive.
     steps: u64,
     foresight: Option<Foresight>,
+    /// Set if the batch must be committed before the side waits for a pipe.
+    gauge: Option<&'r Gauge>,
+    relay: relay::End<'r>,
 }
 
 /// What has ended a side's batch. [`Action::Run`] stands for an input that has not run.
@@ -93,7 +97,11 @@ impl Runner<'_, '_> {
     fn next(&mut self) -> Result<usize, End> {
         while self.steps > 0 {
             self.steps -= 1;
-            match self.side.schedule.next_unsealed() {
+            let action = self.side.schedule.next_unsealed();
+            if self.gauge.is_some_and(Gauge::is_low) {
+                self.steps = 0;
+            }
+            match action {
                 Ok(Action::Run { process, .. }) if self.side.schedule.can_stage() => {
                     return Ok(process as usize);
                 }
@@ -136,7 +144,7 @@ impl Runner<'_, '_> {
             let step = self.next().and_then(|process| {
                 self.look_ahead(|prefetcher, key| lanes[0].prefetch(prefetcher, key));
                 let input = self.side.schedule.input.record.input();
-                let staged = lanes[process].stage(&input);
+                let staged = lanes[process].stage(&input, &mut self.relay);
                 self.take(&staged)
             });
             if let Err(end) = step {
@@ -177,11 +185,14 @@ fn run_apart([first, second]: &mut [Runner; 2], machines: &mut Machines) -> ([En
     let halves = machines.iter_mut().filter_map(|it| it.vm.halves());
     let (mut left, mut right): (Vec<_>, Vec<_>) = halves.map(|[a, b]| (a, b)).unzip();
     let start = Instant::now();
-    let ((first, work), second) = at_once(
+    let ((first_end, elapsed), second_end) = at_once(
         || (first.run_alone(&mut left), start.elapsed()),
         || second.run_alone(&mut right),
     );
-    ([first, second], work)
+    (
+        [first_end, second_end],
+        elapsed.saturating_sub(first.relay.waited),
+    )
 }
 
 /// A refusal of the system can stop one side alone.
@@ -216,7 +227,11 @@ impl World<'_> {
         let [first, second] = &mut self.sides[..] else {
             return Err(Damaged("the mode").into());
         };
-        let mut runners = [(first, 0), (second, 1)].map(|(side, index)| Runner {
+        let [taker, giver] = relay::ends(&self.share.gauges);
+        let sides = [(first, 0, taker), (second, 1, giver)];
+        let mut runners = sides.map(|(side, index, relay)| Runner {
+            gauge: (side.schedule.plan.repairs).then_some(&*self.share.gauges[index]),
+            relay,
             out: prompt::Slot::new(&self.out, index, &self.share),
             size: pace.size,
             steps,
@@ -235,11 +250,16 @@ impl World<'_> {
                 )
             }
         });
+        let has_starved = runners[0].relay.has_starved;
+        drop(runners);
         // Not every row has to look the key up.
         pace.foresight = Foresight::after_batch(&self.sides[0], &self.machines).or(pace.foresight);
         let taken = self.results_taken();
         let short = ends.iter().find_map(shortage);
-        if let Some(problem) = short.clone().filter(|_| taken[0] != taken[1]) {
+        if let Some(problem) = short
+            .clone()
+            .filter(|_| has_starved || taken[0] != taken[1])
+        {
             self.abandon_batch();
             return Err((*problem).into());
         }

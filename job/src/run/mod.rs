@@ -23,6 +23,7 @@ mod invariants;
 mod losses;
 pub mod machine;
 mod prompt;
+mod relay;
 mod repeat;
 pub mod replay;
 mod report;

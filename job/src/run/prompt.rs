@@ -2,7 +2,7 @@
 
 use super::side::Side;
 use crate::describe::plan::Delivery;
-use crate::read::intake::{self, Opener, Source, SystemFile};
+use crate::read::intake::{self, Gauge, Opener, Source, SystemFile};
 use pasc_console::output::{Standard, begin_records};
 use std::fs::Metadata;
 use std::io::{self, Read};
@@ -13,8 +13,11 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 /// Stdout, which the files flush too.
 pub(super) type Shared = crate::run::shared::Shared<Standard>;
 
-/// How much of a run's files has been read. It is only for the progress line.
+/// How much of a run's files has been read.
 pub(super) struct Share {
+    /// One for each side.
+    pub(super) gauges: [Arc<Gauge>; 2],
+    /// Only for the progress line.
     read_bytes: AtomicU64,
     /// `None` if an input is no regular file.
     all_bytes: Option<u64>,
@@ -29,6 +32,7 @@ impl Share {
                 .map(|file| file.len())
         };
         Share {
+            gauges: Default::default(),
             read_bytes: AtomicU64::new(0),
             all_bytes: files.map(size).sum(),
         }
@@ -104,13 +108,16 @@ struct Prompt {
 }
 
 /// An opener for each side. One may wait for the other to open a named pipe, so each flushes first.
-pub(super) fn for_both_sides(open: Opener, out: &Shared) -> [Opener; 2] {
-    intake::shared(open).map(|open| -> Opener {
+pub(super) fn for_both_sides(open: Opener, out: &Shared, share: &Share) -> [Opener; 2] {
+    let openers = intake::shared(open);
+    std::array::from_fn(|side| -> Opener {
+        let open = openers[side].clone();
+        let gauge = share.gauges[side].clone();
         let out = out.clone();
         Arc::new(move |path| {
             // The side that opens the file meets the same error.
             let _ = flush(&out);
-            open(path)
+            open(path).map(|source| gauge.attach(source))
         })
     })
 }

@@ -86,12 +86,12 @@ fn open_sides<'a>(
     out: &prompt::Shared,
     share: &Arc<prompt::Share>,
 ) -> Result<Vec<Side<'a>>, Failed> {
-    let (own_out, share) = (out.clone(), share.clone());
-    let open: Opener = Arc::new(move |path| prompt::open(path, &own_out, &share));
+    let (own_out, own_share) = (out.clone(), share.clone());
+    let open: Opener = Arc::new(move |path| prompt::open(path, &own_out, &own_share));
     if plans[0].mode == ModeName::Plain {
         return Ok(vec![Side::open(&plans[0], open)?]);
     }
-    let open = prompt::for_both_sides(open, out);
+    let open = prompt::for_both_sides(open, out, share);
     let mut sides = Vec::new();
     twice_with_files("an input", |side| {
         Side::open(&plans[side], open[side].clone()).map(|opened| sides.push(opened))

@@ -4,6 +4,7 @@ use pasc_vm::Program;
 use pasc_vm::cores::{SecondCore, set_second_core};
 use pasc_vm::error::ErrorCode;
 use pasc_vm::process::{Failure, Handled, Hardened, Input, Options, Process, Staged};
+use std::collections::VecDeque;
 
 const SIZES: [u64; 4] = [1, 2, 7, 64];
 
@@ -66,7 +67,10 @@ fn run(
         let input = Input::new(single.ordinal, single.time, &single.frame);
         let of = |staged: Option<Staged>| staged.map(|it| outcome(&Ok(it.handled)));
         let outcomes = match process.halves() {
-            Some(halves) => halves.map(|mut half| of(half.stage(&input))),
+            Some([first, second]) => {
+                let mut relay = VecDeque::new();
+                [second, first].map(|mut half| of(half.stage(&input, &mut relay)))
+            }
             None => process.stage([&input; 2]).map(of),
         };
         let outcomes = match outcomes {

@@ -1,29 +1,30 @@
 //! Runs the phases of a message under fault injection, where a fault can change which phase comes next.
 
-use super::{Emission, Gate, Outcome, stepped};
+use super::{Emission, Gate, ON, Phase, stepped};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
 use crate::seam::{Visit, Visitor, point, session};
 
-/// How a phase is called, and its name.
-type PhaseOf<B> = (
-    &'static str,
-    fn(&mut B, &Input, &mut Emission) -> Result<Option<Outcome>, Stop>,
-);
+pub(crate) type Method<B> = fn(&mut B, &Input, &mut Emission) -> Phase;
 
-/// Takes a message through its phases. A fault can change which one comes next.
+/// Runs the phases that `part` names. A fault can jump to any phase of the gate, inside the part or not.
 pub(crate) fn drive<B: Gate>(
     gate: &mut B,
-    phases: &[PhaseOf<B>],
+    methods: &[Method<B>],
+    part: &[&str],
     input: &Input,
     out: &mut Emission,
-) -> Result<Outcome, Stop> {
+) -> Phase {
     let mut frame = input.frame.to_vec();
     let mut input = *input;
-    let mut phase: u32 = 0;
-    loop {
-        let Some((name, run)) = phases.get(phase as usize) else {
+    let mut phase = B::PHASES
+        .iter()
+        .take_while(|name| **name != part[0])
+        .count();
+    let end = phase + part.len();
+    while phase != end {
+        let Some((name, run)) = B::PHASES.get(phase).zip(methods.get(phase)) else {
             return Err(Trap::ControlFlow.into());
         };
         let shown = at_phase(name, gate, (&mut input, &mut frame), out);
@@ -31,16 +32,17 @@ pub(crate) fn drive<B: Gate>(
             frame: &frame,
             ..input
         };
-        let end = shown.and_then(|()| run(gate, &given, out));
+        let ended = shown.and_then(|()| run(gate, &given, out));
         if let Some(to) = session::take_jump() {
-            phase = to;
+            phase = to as usize;
             continue;
         }
-        match end? {
-            Some(outcome) => return Ok(outcome),
-            None => phase += 1,
+        if let Some(outcome) = ended? {
+            return Ok(Some(outcome));
         }
+        phase += 1;
     }
+    ON
 }
 
 fn at_phase<B: Gate>(

@@ -1,8 +1,7 @@
 //! The gate: runs a message on both lanes, compares what they did, applies it and emits the outputs.
 //!
-//! The steps have the numbers of `docs/how-it-works/hardening.md`: 0 enter, 1 receive, 2 decode, 3 guard and body, 4 compare, 5 apply,
-//! 6 emit. `hardened` is the gate with two lanes. `plain` has one lane and no checks, and is the baseline
-//! for every cost. A dispatcher (`portable`, `threaded` or `stepped`) takes the lanes through a handler's instructions.
+//! `hardened` is the gate with two lanes, whose steps `docs/how-it-works/hardening.md` describes. `plain` has one lane and no checks, and
+//! is the baseline for every cost. A dispatcher (`portable`, `threaded` or `stepped`) takes the lanes through a handler's instructions.
 
 pub(crate) mod agree;
 #[cfg(pasc_probe)]
@@ -72,32 +71,36 @@ impl Emission {
     }
 }
 
-/// The phases of a message, in order, and how a message goes through them: each is given the input and
-/// where outputs go, and ends the message with an outcome or goes on.
+/// The phases of a message, in order and in named parts. Each phase gets the input and the buffers for the outputs, and either ends
+/// the message with an outcome or goes on. `run_phases` runs them all, and each part becomes a method that runs only its own.
 macro_rules! phases {
-    ($run:ident, $names:ident: $($phase:ident)+) => {
-        /// Takes a message through all phases.
-        #[cfg(not(pasc_probe))]
-        #[inline]
-        pub(super) fn $run(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
-            $(
-                crate::base::barrier::clear_direction();
-                if let Some(outcome) = self.$phase(input, out)? {
-                    return Ok(outcome);
-                }
-            )+
-            Err(Trap::ControlFlow.into())
-        }
+    ($($part:ident: $($phase:ident)+;)+) => {
+        phases!(@method run_phases: $($($phase)+)+);
+        $(phases!(@method $part: $($phase)+);)+
 
-        /// Takes a message through the phases, as far as faults let it.
         #[cfg(pasc_probe)]
-        pub(super) fn $run(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
-            $crate::gate::drive::drive(self, &[$((stringify!($phase), Self::$phase)),+], input, out)
-        }
+        pub(super) const PHASE_NAMES: &[&str] = &[$($(stringify!($phase)),+),+];
 
-        /// The names of the phases.
         #[cfg(pasc_probe)]
-        pub(super) const $names: &[&str] = &[$(stringify!($phase)),+];
+        const PHASE_METHODS: &[$crate::gate::drive::Method<Self>] = &[$($(Self::$phase),+),+];
+    };
+    (@method $name:ident: $($phase:ident)+) => {
+        #[allow(dead_code, reason = "not every part runs by itself")]
+        #[inline(always)]
+        pub(super) fn $name(&mut self, input: &Input, out: &mut Emission) -> Phase {
+            #[cfg(pasc_probe)]
+            return $crate::gate::drive::drive(self, Self::PHASE_METHODS, &[$(stringify!($phase)),+], input, out);
+            #[cfg(not(pasc_probe))]
+            {
+                $(
+                    crate::base::barrier::clear_direction();
+                    if let Some(outcome) = self.$phase(input, out)? {
+                        return Ok(Some(outcome));
+                    }
+                )+
+                ON
+            }
+        }
     };
 }
 use phases;
@@ -116,9 +119,6 @@ pub(crate) trait Gate: Sized + Send + Sync {
     /// The names of the phases of a message.
     #[cfg(pasc_probe)]
     const PHASES: &[&str];
-    /// The same for an input of a batch, and for its commit.
-    #[cfg(pasc_probe)]
-    const BATCH_PHASES: [&[&str]; 2] = [&[]; 2];
 
     /// Lanes and copies of a new process. The initial values are not there yet.
     fn new(parts: &LaneParts) -> Result<Self, Stop>;
@@ -142,7 +142,7 @@ pub(crate) trait Gate: Sized + Send + Sync {
     }
 
     /// Commits a batch that has this many inputs, by the count of each lane's source.
-    fn commit_staged(&mut self, _counts: [u64; 2]) -> Result<(), Stop> {
+    fn commit_staged(&mut self, _counts: [u64; 2], _unused: &mut Emission) -> Result<(), Stop> {
         Ok(())
     }
 

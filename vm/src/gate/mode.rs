@@ -10,7 +10,7 @@ pub trait Mode: sealed::Mode {
 #[derive(Debug)]
 pub enum Plain {}
 
-/// Two lanes that alternate by basic block: the default.
+/// Two lanes that run each instruction: the default.
 #[derive(Debug)]
 pub enum Hardened {}
 
@@ -87,8 +87,6 @@ mod machines {
             impl Gate for $name {
                 #[cfg(pasc_probe)]
                 const PHASES: &[&str] = <$gate>::PHASES;
-                #[cfg(pasc_probe)]
-                const BATCH_PHASES: [&[&str]; 2] = <$gate>::BATCH_PHASES;
 
                 fn new(parts: &LaneParts) -> Result<Self, Stop> {
                     <$gate>::new(parts).map($name)
@@ -118,8 +116,8 @@ mod machines {
                     self.0.halves()
                 }
 
-                fn commit_staged(&mut self, counts: [u64; 2]) -> Result<(), Stop> {
-                    self.0.commit_staged(counts)
+                fn commit_staged(&mut self, counts: [u64; 2], unused: &mut Emission) -> Result<(), Stop> {
+                    self.0.commit_staged(counts, unused)
                 }
 
                 fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {

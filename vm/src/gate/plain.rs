@@ -81,8 +81,8 @@ impl<D: Dispatcher> PlainGate<D> {
     }
 
     phases! {
-        run_phases, PHASE_NAMES:
-        enter receive choose_handler run_handler note write_record apply hand_out
+        run_input: enter receive choose_handler run_handler;
+        finish: note write_record apply hand_out;
     }
 
     fn enter(&mut self, input: &Input, _: &mut Emission) -> Phase {
@@ -178,22 +178,18 @@ impl<D: Dispatcher> Gate for PlainGate<D> {
     }
 
     fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
-        self.run_phases(input, out)
+        self.run_phases(input, out)?.ok_or(Trap::ControlFlow.into())
     }
 
     fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {
-        self.lane.enter(input, &self.copy);
-        self.lane.receive::<Single>(&self.copy, &self.copy)?;
-        self.lane.chosen = self.choose()?;
-        let Some(handler) = self.lane.choice() else {
-            return Ok(Some(Outcome::Unhandled(self.lane.kind)));
-        };
-        self.run_body(handler)?;
+        if let Some(unhandled) = self.run_input(input, &mut Emission::default())? {
+            return Ok(Some(unhandled));
+        }
         if super::would_change(&self.lane, &self.copy) {
             return Ok(None);
         }
         self.emit(out)?;
-        Ok(Some(Outcome::Handled(Some(handler))))
+        Ok(Some(Outcome::Handled(self.lane.choice())))
     }
 
     fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop> {

@@ -70,10 +70,12 @@ fn way_to_choice(lane: &Lane) -> Option<Way> {
     }
 }
 
-/// What the lane has noted of its guards and regions is what its choice says.
+/// The stage in which a lane checks that it has chosen the first handler whose guard holds. Control that went back, and ran a region
+/// again in both lanes, has come to more ends than the choice accounts for.
 #[inline(always)]
-pub(crate) fn check_way(lane: &Lane) -> Result<(), Stop> {
-    let way = way_to_choice(black_box(lane));
+pub(crate) fn check_choice(lane: &mut Lane) -> Result<(), Stop> {
+    lane.advance();
+    let way = way_to_choice(black_box(&*lane));
     touch(&lane.trail);
     touch(&lane.work.borders);
     let is_other = |way: &Way| way.trail != lane.trail;
@@ -84,6 +86,7 @@ pub(crate) fn check_way(lane: &Lane) -> Result<(), Stop> {
     if way.as_ref().is_none_or(is_other) && keeps(Check::Borders) {
         return Err(Trap::Stage.into());
     }
+    lane.advance();
     Ok(())
 }
 

@@ -16,6 +16,7 @@ pub(crate) mod staged;
 mod usual_frame;
 
 use crate::base::barrier::black_box;
+use crate::base::check::Check;
 use crate::base::error::{Cause, ErrorPlace, Stop};
 use crate::base::fill::{GROUP, drop_bytes, fill_words};
 use crate::base::limits::Limits;
@@ -31,12 +32,12 @@ use crate::memory::{LANE, Memory, Role};
 use crate::program::features::Feature;
 use crate::program::instructions::REGISTERS;
 use crate::program::{FIXED_START, HandlerId, HandlerKind, MessageId, Program, abi};
-use crate::seam::touch;
+use crate::seam::{keeps, touch};
 use code::Code;
 use exec::{Bases, Context, Cpu};
 use options::Options;
 use outbox::Outbox;
-use progress::mark;
+use progress::{Stage, mark};
 use staged::Staged;
 
 /// What stands in for the end of a stage that the lane has not come to.
@@ -121,9 +122,12 @@ pub(crate) struct Lane {
     pub(crate) outbox: Outbox,
     /// The redo record of the message, without its CRC.
     pub(crate) record: Vec<u8>,
+    /// Only lane B computes it.
+    pub(crate) record_crc: u32,
     /// The lane's copy of the input; its time is part of the work.
     pub(crate) ordinal: u64,
     pub(crate) crc: u32,
+    /// In a batch, the earlier inputs come first.
     pub(crate) frame: Vec<u8>,
     /// What the lane received.
     pub(crate) kind: Option<HandlerKind>,
@@ -145,6 +149,8 @@ pub(crate) struct Lane {
     pub(crate) start: u64,
     /// Which guards ran and what they gave, from `start` on.
     pub(crate) trail: u64,
+    /// If the lane runs by itself: the sum of the blocks that it has run, and of the errors that it has met.
+    pub(crate) path: u64,
     /// How the lane's last stage ended that waits for the other lane's.
     pub(crate) noted: Result<(), Stop>,
     pub(crate) poison: u64,
@@ -208,6 +214,7 @@ impl Lane {
             work,
             outbox: Outbox::new(),
             record: Vec::new(),
+            record_crc: 0,
             ordinal: 0,
             crc: 0,
             frame: Vec::new(),
@@ -221,6 +228,7 @@ impl Lane {
             progress: poison,
             start: poison,
             trail: poison,
+            path: 0,
             noted: NOTHING,
             poison,
             versions: OtherVersions::default(),
@@ -291,7 +299,7 @@ impl Lane {
         pairs.any(|(a, b)| a == b && a > NO_ROOM)
     }
 
-    /// Step 0: poisons what the last message used and takes a copy of the input.
+    /// Poisons what the last message used and takes a copy of the input.
     #[inline(never)]
     pub(crate) fn enter(&mut self, input: &Input, own: &StateCopy) {
         self.clear();
@@ -299,16 +307,21 @@ impl Lane {
         touch(&self.frame);
         self.frame.extend_from_slice(input.frame);
         touch(self.frame.as_slice());
+        self.open_log(self.stamp(), own);
+    }
+
+    #[inline(always)]
+    fn open_log(&mut self, stamp: Stamp, own: &StateCopy) {
         touch(&self.epoch);
         self.epoch = own.epoch();
-        self.work.delta.open(self.stamp(), self.epoch);
+        self.work.delta.open(stamp, self.epoch);
         self.work.delta.end_notes(self.constants.limits.state_words);
     }
 
     /// Takes over all of an input but its frame.
     #[inline(always)]
     fn start_input(&mut self, input: &Input) {
-        for word in [&self.ordinal, &self.work.time, &self.work.tally] {
+        for word in [&self.ordinal, &self.work.time, &self.work.tally, &self.path] {
             touch(word);
         }
         touch(&self.crc);
@@ -318,6 +331,7 @@ impl Lane {
         self.crc = input.crc;
         self.work.refuel(self.constants.limits.instructions);
         self.work.tally = 0;
+        self.path = 0;
         self.caught_limit = 0;
         self.work.is_observed = false;
         self.start = mark(0, self.stamp());
@@ -453,6 +467,25 @@ impl Lane {
         written.map_err(|stop| self.note_stop(stop))
     }
 
+    /// Applies the log to the lane's copy, if the comparison on the lane's own core has succeeded. After a jump to this place, the
+    /// stage before is not done.
+    #[inline]
+    pub(crate) fn apply(&mut self, copy: &mut StateCopy) -> Result<(), Stop> {
+        self.check_order(Stage::Apply)?;
+        self.advance();
+        touch(&self.noted);
+        if std::mem::replace(&mut self.noted, NOTHING).is_err() && keeps(Check::Progress) {
+            return Err(Trap::Stage.into());
+        }
+        if self.staged.is_open() {
+            self.apply_batch(copy)?;
+        } else {
+            self.work.delta.apply(self.stamp(), copy)?;
+        }
+        self.advance();
+        Ok(())
+    }
+
     /// Notes a stop that no instruction has caused, if it is an error.
     #[cold]
     pub(crate) fn note_stop(&mut self, stop: Stop) -> Stop {
@@ -490,7 +523,8 @@ impl Lane {
         }
         self.stamp() == other.stamp()
             && self.work.time == other.work.time
-            && self.frame == other.frame
+            && self.frame.get(self.staged.frame_start()..)
+                == other.frame.get(other.staged.frame_start()..)
             && (self.kind, self.chosen) == (other.kind, other.chosen)
             && (self.work.sender, self.work.message) == (other.work.sender, other.work.message)
             && self.decoded_words == other.decoded_words

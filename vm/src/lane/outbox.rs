@@ -1,6 +1,7 @@
-//! The frames that a lane's handler sent, complete but for their CRCs.
+//! The frames that a lane's handler sent. They get their CRCs only when they leave.
 
 use crate::base::barrier::opaque;
+use crate::base::crc::crc32;
 use crate::base::fill::{drop_bytes, fill_bytes, make_room};
 use crate::codec::frame;
 use crate::seam::touch;
@@ -14,6 +15,8 @@ pub(crate) struct Outbox {
     pub(crate) bytes: Vec<u8>,
     /// Where each frame ends in `bytes`.
     pub(crate) ends: Vec<u32>,
+    /// The CRC of each frame. Only lane B computes them.
+    pub(crate) crcs: Vec<u32>,
 }
 
 impl Outbox {
@@ -22,6 +25,7 @@ impl Outbox {
         Outbox {
             bytes: Vec::with_capacity(ROOM),
             ends: Vec::with_capacity(4),
+            crcs: Vec::with_capacity(4),
         }
     }
 
@@ -80,6 +84,31 @@ impl Outbox {
         self.bytes.get(start..*self.ends.get(index)? as usize)
     }
 
+    /// Computes the CRC of each frame.
+    #[inline]
+    pub(crate) fn seal(&mut self) {
+        touch(&self.crcs);
+        self.crcs.clear();
+        for index in 0..self.len() {
+            let frame = self.frame(index).unwrap_or_default();
+            touch(frame);
+            self.crcs.push(crc32(frame));
+        }
+    }
+
+    pub(crate) fn crcs(&self) -> &[u32] {
+        touch(&self.crcs);
+        touch(self.crcs.as_slice());
+        &self.crcs
+    }
+
+    /// Takes over the CRCs of the other lane's frames.
+    pub(crate) fn take_crcs(&mut self, other: &Outbox) {
+        touch(&self.crcs);
+        self.crcs.clear();
+        self.crcs.extend_from_slice(other.crcs());
+    }
+
     /// Whether both lanes sent the same bytes in the same frames.
     pub(crate) fn agrees_with(&self, other: &Outbox) -> bool {
         for outbox in [self, other] {
@@ -115,5 +144,7 @@ impl Outbox {
             .iter_mut()
             .for_each(|end| *end = opaque(poison) as u32);
         self.ends.clear();
+        touch(&self.crcs);
+        self.crcs.clear();
     }
 }

@@ -13,11 +13,11 @@ use crate::program::{HandlerId, signature};
 use crate::seam::{keeps, touch};
 
 /// The stages of a message before which a lane asks whether it went through all others before, by
-/// their place in the order of all stages: receive, run, note, compare, choice, record, apply.
+/// their place in the order of all stages: receive, run, note, choice, record, compare, apply.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub(crate) enum Stage {
     Run = 1,
-    Compare = 3,
+    Compare = 5,
     Apply = 6,
 }
 
@@ -79,10 +79,9 @@ impl Lane {
         self.progress = self.progress.wrapping_add(1);
     }
 
-    /// A stage that has nothing to do begins and is done.
-    pub(crate) fn skip_stage(&mut self) {
-        self.advance();
-        self.advance();
+    /// Skips this many stages, which have nothing to do.
+    pub(crate) fn skip_stages(&mut self, count: u32) {
+        (0..2 * count).for_each(|_| self.advance());
     }
 
     /// Whether every step before the stage was taken once.
@@ -113,7 +112,7 @@ impl Lane {
             2 => Reached::Guards,
             3 => Reached::Body,
             5 | 6 => Reached::Notes,
-            10 => Reached::Comparison,
+            12 => Reached::Comparison,
             14 => Reached::Commit,
             _ => return None,
         })

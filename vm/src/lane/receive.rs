@@ -1,4 +1,4 @@
-//! Steps 1 and 2: from the bytes of an input to the message in a lane's memory.
+//! From the bytes of an input to the message in a lane's memory.
 //!
 //! In: the lane's own copy of the input. Out: what kind of handler it is for, and the decoded message
 //! or key; or a refusal, if it is no input that this process accepts.
@@ -35,7 +35,8 @@ impl Lane {
         touch(&self.kind);
         touch(&self.decoded_words);
         let mut bytes = std::mem::take(&mut self.frame);
-        let received = self.receive_bytes::<R, false>(&mut bytes, own, other);
+        let frame = bytes.get_mut(self.staged.frame_start()..);
+        let received = self.receive_bytes::<R>(frame.unwrap_or_default(), own, other);
         self.frame = bytes;
         match received {
             // What would be an error of a handler is here the fault of the sender.
@@ -49,20 +50,23 @@ impl Lane {
         Ok(())
     }
 
-    /// The ordinal and the time of the last input that the state has committed.
+    /// The ordinal and the time of the last input that has had a handler.
     #[inline(always)]
-    pub(super) fn latest_input<R: Role>(
+    fn latest_input<R: Role>(
         &mut self,
         own: &StateCopy,
         other: &StateCopy,
     ) -> Result<[u64; 2], Stop> {
+        if let Some(latest) = self.staged.latest() {
+            return Ok(latest);
+        }
         let memory = self.memory::<R>(own, other);
         Ok([memory.read(ORDINAL)?, memory.read(TIME)?])
     }
 
-    /// In a batch, it trusts the CRCs of the input and of a message.
+    /// In a batch, each lane has got its input from another source, so the comparison of their results replaces the input's CRCs.
     #[inline(always)]
-    pub(super) fn receive_bytes<R: Role, const IS_STAGED: bool>(
+    fn receive_bytes<R: Role>(
         &mut self,
         bytes: &mut [u8],
         own: &StateCopy,
@@ -73,18 +77,15 @@ impl Lane {
         touch(&self.work.time);
         touch(&self.constants.limits.message_bytes);
         touch(&bytes[bytes.len().saturating_sub(4)..]);
-        let right = IS_STAGED || record_crc(self.ordinal, self.work.time, bytes) == self.crc;
+        let is_staged = self.staged.is_open();
+        let right = is_staged || record_crc(self.ordinal, self.work.time, bytes) == self.crc;
         if !right && keeps(Check::RecordCrc) {
             return Err(Refusal::Record.into());
         }
         if bytes.len() as u64 > self.constants.limits.message_bytes {
             return Err(Refusal::TooLarge.into());
         }
-        let [ordinal, time] = if IS_STAGED {
-            self.staged.latest
-        } else {
-            self.latest_input::<R>(own, other)?
-        };
+        let [ordinal, time] = self.latest_input::<R>(own, other)?;
         if self.ordinal <= ordinal || self.work.time < time {
             return Err(Refusal::Stale.into());
         }
@@ -94,7 +95,7 @@ impl Lane {
                 self.receive_start::<R>(bytes, own, other)
             }
             _ => {
-                if !IS_STAGED {
+                if !is_staged {
                     Frame::check(bytes)?;
                 }
                 self.receive_frame::<R>(bytes, own, other)

@@ -14,6 +14,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
         work,
         outbox,
         record,
+        record_crc,
         ordinal,
         crc,
         frame,
@@ -27,6 +28,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
         progress,
         start,
         trail,
+        path,
         noted,
         poison,
         versions,
@@ -40,7 +42,9 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
     copy_work(work, &that.work);
     outbox.bytes.clone_from(&that.outbox.bytes);
     outbox.ends.clone_from(&that.outbox.ends);
+    outbox.crcs.clone_from(&that.outbox.crcs);
     record.clone_from(&that.record);
+    *record_crc = that.record_crc;
     *ordinal = that.ordinal;
     *crc = that.crc;
     frame.clone_from(&that.frame);
@@ -52,6 +56,7 @@ pub(crate) fn copy_lane(this: &mut Lane, that: &Lane, constants: bool) {
     *progress = that.progress;
     *start = that.start;
     *trail = that.trail;
+    *path = that.path;
     *noted = that.noted;
     *poison = that.poison;
     versions.clone_from(&that.versions);
@@ -125,6 +130,7 @@ pub(crate) fn same_lane(a: &Lane, b: &Lane, constants: bool) -> bool {
         && a.registers_used == b.registers_used
         && same_work(&a.work, &b.work)
         && (&a.outbox.bytes, &a.outbox.ends) == (&b.outbox.bytes, &b.outbox.ends)
+        && a.outbox.crcs == b.outbox.crcs
         && a.record == b.record
         && a.frame == b.frame
         && a.poison == b.poison

@@ -123,10 +123,9 @@ impl<M: Mode> Machine<M> {
         M::Gate::PHASES
     }
 
-    /// Whether a point is the start of a phase, of a message or a batch.
+    /// Whether a point is the start of a phase.
     pub fn is_phase(site: &str) -> bool {
         M::Gate::PHASES.contains(&site)
-            || M::Gate::BATCH_PHASES.iter().any(|all| all.contains(&site))
     }
 
     /// Every group that lasts between messages.

@@ -40,6 +40,7 @@ impl Visit for Lane {
             work,
             outbox,
             record,
+            record_crc,
             ordinal,
             crc,
             frame,
@@ -53,6 +54,7 @@ impl Visit for Lane {
             progress,
             start,
             trail,
+            path,
             noted,
             poison,
             versions: _, // empty unless versions are mixed
@@ -67,6 +69,7 @@ impl Visit for Lane {
         outbox.visit(v);
         v.slice("record", record);
         v.length("record.length", record, 0);
+        v.scalar("record.crc", record_crc);
         v.scalar("ordinal", ordinal);
         v.scalar("input_crc", crc);
         v.slice("frame", frame);
@@ -80,6 +83,7 @@ impl Visit for Lane {
         v.scalar("progress", progress);
         v.scalar("progress.start", start);
         v.scalar("trail", trail);
+        v.scalar("trail.path", path);
         v.scalar("noted", noted);
         staged.visit(v);
         let side = v.side;
@@ -92,7 +96,6 @@ impl Visit for Lane {
 impl Visit for Staged {
     fn visit(&mut self, v: &mut Visitor) {
         let Staged {
-            inputs,
             sent,
             last_frame,
             last_sent,
@@ -110,8 +113,6 @@ impl Visit for Staged {
         if *last_frame == 0 {
             return;
         }
-        v.slice("batch.inputs", inputs);
-        v.length("batch.inputs.length", inputs, 0);
         v.slice("batch.sent", sent);
         v.length("batch.sent.length", sent, 0);
         v.scalar("batch.last_frame", last_frame);
@@ -276,12 +277,14 @@ impl Visit for Delta {
 
 impl Visit for Outbox {
     fn visit(&mut self, v: &mut Visitor) {
-        let Outbox { bytes, ends } = self;
+        let Outbox { bytes, ends, crcs } = self;
         v.kind = Kind::Passing;
         v.slice("outbox", bytes);
         v.length("outbox.length", bytes, 0);
         v.slice("outbox.end", ends);
         v.length("outbox.ends", ends, 0);
+        v.slice("outbox.crc", crcs);
+        v.length("outbox.crcs", crcs, 0);
     }
 }
 

@@ -5,6 +5,7 @@ use crate::base::barrier::black_box;
 use crate::base::trap::Trap;
 use crate::codec::input::record_crc;
 use crate::gate::record::is_intact;
+use std::collections::VecDeque;
 
 const TIMES: u64 = 2;
 
@@ -112,9 +113,10 @@ impl<M: Mode> Process<M> {
 
     fn stage_doubled(&mut self, [first, second]: &mut [Side; 2]) {
         if let Some(halves) = self.halves() {
-            for (mut half, side) in halves.into_iter().zip([first, second]) {
+            let mut relay = VecDeque::new();
+            for (mut half, side) in halves.into_iter().zip([first, second]).rev() {
                 while side.runs < TIMES + side.ordinal % 2
-                    && let Some(staged) = half.stage(&side.input())
+                    && let Some(staged) = half.stage(&side.input(), &mut relay)
                 {
                     side.take(staged.handled);
                 }

@@ -46,7 +46,7 @@ pub use failure::Described;
 pub use invariants::Finding;
 pub use receipt::{Ending, Receipt};
 pub use repair::Owner;
-pub use staged::{Half, Prefetcher, Staged};
+pub use staged::{Half, Prefetcher, Relay, Staged};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 

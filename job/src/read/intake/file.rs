@@ -48,10 +48,6 @@ impl SystemFile {
         })
     }
 
-    pub(crate) fn can_block(&self) -> bool {
-        self.size == 0
-    }
-
     /// A pipe that does not block would answer "try again".
     fn wait(&self) -> io::Result<()> {
         if self.can_block() {
@@ -96,6 +92,10 @@ impl Read for SystemFile {
 }
 
 impl Source for SystemFile {
+    fn can_block(&self) -> bool {
+        self.size == 0
+    }
+
     fn twins(&self) -> Option<io::Result<[Box<dyn Source>; 2]>> {
         // The files of `/proc` have the size 0, and may give other bytes each time.
         (self.size > 0).then(|| twins::of(&self.files[0]))

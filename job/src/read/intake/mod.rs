@@ -6,10 +6,12 @@
 
 pub mod command;
 mod file;
+mod gauge;
 mod stream;
 mod twins;
 
 pub use file::SystemFile;
+pub(crate) use gauge::Gauge;
 
 use crate::run::shared::Shared;
 use std::collections::VecDeque;
@@ -22,6 +24,11 @@ pub trait Source: Read + Send {
     /// Two independent readers of the same bytes. `None` unless this is a regular file.
     fn twins(&self) -> Option<io::Result<[Box<dyn Source>; 2]>> {
         None
+    }
+
+    /// Whether a read may have to wait for a writer.
+    fn can_block(&self) -> bool {
+        false
     }
 
     /// Returns the next bytes without consuming them. `None` if this source cannot do that.

@@ -169,7 +169,11 @@ struct Tap {
     side: usize,
 }
 
-impl Source for Tap {}
+impl Source for Tap {
+    fn can_block(&self) -> bool {
+        true
+    }
+}
 
 impl Read for Tap {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {

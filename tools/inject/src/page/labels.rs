@@ -12,7 +12,7 @@ pub(super) type Label = (&'static str, &'static str);
 #[rustfmt::skip]
 pub(super) const STEPS: &[Label] = &[
     ("accepting the input",                    "enter enter_a enter_b check_entry"),
-    ("checking and decoding the message",      "receive receive_a receive_b receive_staged_a receive_staged_b check_received frame"),
+    ("checking and decoding the message",      "receive receive_a receive_b check_received frame"),
     ("choosing the handler",                   "choose_handler"),
     ("starting or finishing the handler",      "run_handler"),
     ("fetching an instruction",                "fetched"),
@@ -20,12 +20,12 @@ pub(super) const STEPS: &[Label] = &[
     ("reading from memory",                    "read"),
     ("writing to memory",                      "write"),
     ("encoding a value",                       "scratch"),
-    ("recording that the message was handled", "note note_a note_b check_notes end_phases"),
-    ("comparing the two executions",           "checkpoint compare_lanes check_choices compare_staged"),
+    ("recording that the message was handled", "note note_a note_b check_notes"),
+    ("comparing the two executions",           "checkpoint compare_lanes check_choices"),
     ("allocating memory",                      "reserve_room grown"),
     ("writing the journal record",             "write_record write_record_a write_record_b hand_out_record"),
-    ("committing changes to the state",        "apply apply_a apply_b commit_a commit_b"),
-    ("sending the outputs",                    "emit hand_out"),
+    ("committing changes to the state",        "apply apply_a apply_b"),
+    ("sending the outputs",                    "sealed emit hand_out"),
     ("scanning the state for damage",          "scrub"),
     ("repairing the state",                    "repair repaired"),
 ];
@@ -150,7 +150,8 @@ mod tests {
         let source = read_sources(&Path::new(env!("CARGO_MANIFEST_DIR")).join("../../vm/src"));
         let mut steps = between(&source, "point!(\"", '"');
         for phases in between(&source, "phases! {", '}') {
-            steps.extend(phases.rsplit(':').take(1).flat_map(str::split_whitespace));
+            let parts = phases.split(';').filter_map(|part| part.split_once(':'));
+            steps.extend(parts.flat_map(|(_, names)| names.split_whitespace()));
         }
         let mut places = vec!["phase", "region"];
         for method in "scalar slice length one_of part_of local local_slice".split(' ') {

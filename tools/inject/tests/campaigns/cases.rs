@@ -16,11 +16,15 @@ fn hardened(workload: &Workload, settings: &Settings) -> Report {
 
 /// As [`hardened`], with every fault in the full form. The campaign must also reach all memory.
 fn hardened_whole(name: &str) {
+    hardened_whole_of(&own_program(name));
+}
+
+fn hardened_whole_of(workload: &Workload) {
     let settings = Settings {
         samples: short_or_full(Some(20_000), None),
         ..Settings::default()
     };
-    let report = hardened(&own_program(name), &settings);
+    let report = hardened(workload, &settings);
     assert_eq!(report.exhaustive, settings.samples.is_none());
     assert_eq!(report.counts.sdc, 0);
     assert_eq!((report.missed, &report.strangers), (0, &vec![]));
@@ -29,6 +33,25 @@ fn hardened_whole(name: &str) {
 #[test]
 fn no_fault_at_all_is_silent_in_a_program_with_a_little_of_everything() {
     hardened_whole("mixed");
+}
+
+#[test]
+fn no_fault_is_silent_in_batches_that_end_or_are_stopped() {
+    hardened_whole_of(&own_program("mixed").in_batches());
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn no_fault_is_silent_in_batches_whose_inputs_fail() {
+    let settings = Settings {
+        samples: short_or_full(Some(20_000), None),
+        ..Settings::default()
+    };
+    for name in ["failing", "attempts"] {
+        let report = hardened(&own_program(name).in_batches(), &settings);
+        assert_eq!((report.counts.sdc, report.missed), (0, 0), "{name}");
+        assert!(report.counts.trapped > 2_000, "{name}: {:?}", report.counts);
+    }
 }
 
 #[test]

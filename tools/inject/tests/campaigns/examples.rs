@@ -86,9 +86,11 @@ on Get(m) { reply Value { value } }
         only: vec!["phase".to_owned(), "position".to_owned()],
         ..Settings::default()
     };
-    let report = run(&workload, &settings, &|_, _| {}).unwrap();
-    assert_eq!(report.sdc_list, []);
-    assert!(report.performed > 5_000, "{}", report.performed);
+    for workload in [workload.clone(), workload.in_batches()] {
+        let report = run(&workload, &settings, &|_, _| {}).unwrap();
+        assert_eq!(report.sdc_list, []);
+        assert!(report.performed > 5_000, "{}", report.performed);
+    }
 }
 
 #[test]

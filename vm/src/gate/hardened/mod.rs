@@ -1,5 +1,11 @@
-//! The hardened mode: two lanes on two copies of the state. They take turns by instruction, or each has a core.
+//! The hardened mode: two lanes on two copies of the state, and the one gate that all their work passes.
+//!
+//! A message is a batch of one, and both take the same [`phases`]. The lanes first run each input: in lockstep, or on
+//! [two cores](two_cores), where each goes through the same stages by itself. Then the gate [compares](compare) them and
+//! [commits](commit) once. A batch of several inputs only adds [the steps between its inputs](staged).
 
+mod commit;
+mod compare;
 mod phases;
 mod staged;
 mod two_cores;
@@ -8,20 +14,18 @@ pub(crate) use two_cores::Solo;
 
 use super::agree::{agree, both};
 use super::dispatch::{Dispatcher, distances};
-use super::record::needs_sync;
-use super::{Emission, Gate, Outcome, Prepare, words_needed};
-use crate::base::barrier::{black_box, opaque};
+use super::{Emission, Gate, Outcome, Prepare, would_change};
+use crate::base::barrier::black_box;
 use crate::base::check::Check;
 use crate::base::cores::has_second_core;
 use crate::base::error::{ErrorCode, Stop};
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
-use crate::lane::choice::{check_token, check_way, handler, has_right_way_to_error, next_handler};
+use crate::lane::choice::{check_choice, handler, has_right_way_to_error, next_handler};
 use crate::lane::exec::{Bases, Next};
 use crate::lane::inspect::{armed_timers, read_state};
 use crate::lane::progress::{Stage, UNGUARDED};
-use crate::lane::{Lane, LaneParts};
-use crate::memory::delta::Stamp;
+use crate::lane::{Lane, LaneParts, NOTHING};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Second};
 use crate::program::host_value::Value;
@@ -91,16 +95,6 @@ impl<D: Dispatcher> HardenedGate<D> {
             return Err(Trap::Base.into());
         }
         Ok(apart)
-    }
-
-    /// What grows of the lanes' parts keeps no distance, but is never one part for both: what the lanes
-    /// made there would agree.
-    fn check_buffers(&self) -> Result<(), Stop> {
-        let [a, b] = &self.lanes;
-        if a.shares_buffers(b) && keeps(Check::Bases) {
-            return Err(Trap::Base.into());
-        }
-        Ok(())
     }
 
     /// A part of a handler, which each lane takes from its own program by its own id. Marks the
@@ -195,168 +189,20 @@ impl<D: Dispatcher> HardenedGate<D> {
         a.is_some()
     }
 
-    /// Each lane chose the first handler whose guard gave 1 to it, after guards that gave 0: what it
-    /// noted of its guards is what its choice says. Control that went back and ran a region once more
-    /// in both lanes has come to more ends than these.
-    fn check_choice(&mut self) -> Result<(), Stop> {
+    /// Compares the lanes after a handler that notes no message and makes no record.
+    fn compare_without_message(&mut self) -> Result<(), Stop> {
         for lane in &mut self.lanes {
-            lane.advance();
-            check_way(lane)?;
-            lane.advance();
+            lane.skip_stages(1);
+            check_choice(lane)?;
+            lane.skip_stages(1);
         }
-        Ok(())
-    }
-
-    /// Whether a record must be synced depends on the words that it overwrites, which no lane may have read.
-    fn check_records(&self) -> Result<(), Stop> {
-        let [a, b] = self.lanes.each_ref().map(|lane| {
-            touch(&lane.record);
-            touch(lane.record.as_slice());
-            needs_sync(&lane.record)
-        });
-        if a == b {
-            Ok(())
-        } else {
-            Err(Trap::State.into())
-        }
-    }
-
-    /// Step 4: everything that the lanes made is equal, and they came to it by the whole handler.
-    fn compare(&mut self) -> Result<(), Stop> {
-        for lane in &mut self.lanes {
-            lane.check_order(Stage::Compare)?;
-            lane.advance();
-        }
-        self.check_agreement()?;
-        self.lanes.iter_mut().for_each(Lane::advance);
-        Ok(())
-    }
-
-    #[inline(always)]
-    fn check_agreement(&self) -> Result<(), Stop> {
-        self.check_buffers()?;
-        let tokens = self.check_tokens();
-        if tokens.is_err() && keeps(Check::Tokens) {
-            return tokens;
-        }
-        self.check_results()
-    }
-
-    /// Whether the lanes have the same fuel, input, log, outputs and tally.
-    #[inline(always)]
-    fn check_results(&self) -> Result<(), Stop> {
-        let [a, b] = &self.lanes;
-        touch(&a.poison);
-        touch(&b.poison);
-        let is_same = a.work.fuel.left() == b.work.fuel.left();
-        let is_own = a.work.fuel.belongs_to(a.poison) && b.work.fuel.belongs_to(b.poison);
-        if !(is_same && is_own) && keeps(Check::Fuel) {
-            return Err(Trap::Fuel.into());
-        }
-        if !a.has_same_input(b) && keeps(Check::Input) {
-            return Err(Trap::Message.into());
-        }
-        if !a.work.delta.agrees_with(&b.work.delta) && keeps(Check::Delta) {
-            return Err(Trap::Delta.into());
-        }
-        if !a.outbox.agrees_with(&b.outbox) && keeps(Check::Outputs) {
-            return Err(Trap::Output.into());
-        }
-        touch(&a.work.tally);
-        touch(&b.work.tally);
-        if a.work.tally != b.work.tally && keeps(Check::Delta) {
-            return Err(Trap::Delta.into());
-        }
-        Ok(())
-    }
-
-    /// Both lanes halted at an end of the handler's body, with the signature that stands there in
-    /// the *other* lane's code.
-    fn check_tokens(&self) -> Result<(), Stop> {
-        let [a, b] = &self.lanes;
-        check_token(a, b)?;
-        check_token(b, a)
-    }
-
-    /// Both copies get room for what the logs write. The last thing that can fail.
-    fn reserve(&mut self) -> Result<(), Stop> {
-        let [a, b] = &self.lanes;
-        let [copy_a, copy_b] = &mut self.copies;
-        let (room_a, room_b) = (words_needed(a, copy_a)?, words_needed(b, copy_b)?);
-        // If the optimiser knew them to be equal, one register would decide the length of both copies.
-        if opaque(room_a as u64) != opaque(room_b as u64) {
-            return Err(Trap::Delta.into());
-        }
-        match copy_a.reserve(room_a) && copy_b.reserve(room_b) {
-            true => Ok(()),
-            false => self.reserve_again(),
-        }
-    }
-
-    /// Each lane asks for the room once more, so that no single decision makes up an error for both.
-    #[cold]
-    #[inline(never)]
-    fn reserve_again(&mut self) -> Result<(), Stop> {
-        let stop = Stop::error(ErrorCode::OutOfMemory);
-        for lane in &mut self.lanes {
-            let room = words_needed(lane, &self.copies[0])?;
-            if self.copies.iter_mut().all(|copy| copy.reserve(room)) {
-                return Ok(());
-            }
-            lane.note_stop(stop);
-        }
-        Err(stop)
-    }
-
-    /// Step 5: the log of a lane to its copy. Control that comes here by a jump, with half of the work
-    /// done in both lanes, finds the stage before not done.
-    fn apply<const SIDE: usize>(&mut self) -> Result<(), Stop> {
-        self.lanes[SIDE].check_order(Stage::Apply)?;
-        self.lanes[SIDE].advance();
-        let lane = &mut self.lanes[SIDE];
-        let stamp = lane.stamp();
-        lane.work.delta.apply(stamp, &mut self.copies[SIDE])?;
-        lane.advance();
-        Ok(())
-    }
-
-    /// What went wrong since the message entered, 0 if nothing did: stages, tokens and epochs, each
-    /// XORed with what it should be.
-    fn residue(&self, input: &Input) -> u32 {
-        let [a, b] = &self.lanes;
-        let stamp = Stamp {
-            ordinal: input.ordinal,
-            crc: input.crc,
-        };
-        let epoch = black_box(b.epoch).wrapping_add(1);
-        let signature = |lane: &Lane, position: u32| {
-            let end = lane.constants.code.word(position.wrapping_add(1));
-            end.unwrap_or(!0)
-        };
-        for lane in [a, b] {
-            touch(&lane.token);
-            touch(&lane.epoch);
-        }
-        let stages = black_box(a.left_undone(stamp)) | black_box(b.left_undone(stamp));
-        let tokens = u64::from(a.token.0 ^ b.token.0)
-            | (a.token.1 ^ signature(b, a.token.0))
-            | (b.token.1 ^ signature(a, b.token.0));
-        let epochs = (self.copies[0].epoch() ^ epoch)
-            | (self.copies[1].epoch() ^ epoch)
-            | (a.epoch ^ b.epoch);
-        let part = |check, wrong: u64| if wrong == 0 || keeps(check) { wrong } else { 0 };
-        let wrong = part(Check::Stages, stages)
-            | part(Check::ResidueTokens, tokens)
-            | part(Check::ResidueEpochs, epochs);
-        (wrong | wrong >> 32) as u32
+        self.compare(Self::judge_here)
     }
 }
 
 impl<D: Dispatcher> Gate for HardenedGate<D> {
     #[cfg(pasc_probe)]
     const PHASES: &[&str] = Self::PHASE_NAMES;
-    #[cfg(pasc_probe)]
-    const BATCH_PHASES: [&[&str]; 2] = [Self::STAGED_NAMES, Self::COMMIT_NAMES];
 
     fn new(parts: &LaneParts) -> Result<HardenedGate<D>, Stop> {
         let (lane_a, copy_a) = Lane::new(parts, POISON[0])?;
@@ -375,7 +221,7 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
             lane.enter(black_box(&input), copy);
             lane.kind = Some(kind);
             prepare(lane, copy, side)?;
-            lane.skip_stage(); // nothing is received
+            lane.skip_stages(1); // nothing is received
         }
         if !self.lanes[0].has_same_constants(&self.lanes[1]) {
             return Err(Trap::Constant.into());
@@ -384,13 +230,11 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
         let runs = self.note_choice(chosen);
         if runs {
             self.run_body()?;
-            self.lanes.iter_mut().for_each(Lane::skip_stage);
-            self.compare()?;
-            self.check_choice()?;
+            self.compare_without_message()?;
         } else {
             for lane in &mut self.lanes {
-                // Run, note, compare, choice.
-                (0..4).for_each(|_| lane.skip_stage());
+                lane.skip_stages(Stage::Apply as u32 - Stage::Run as u32);
+                lane.noted = Ok(());
             }
         }
         Ok(runs)
@@ -399,9 +243,7 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
     fn run_alone(&mut self, kind: HandlerKind, prepare: Prepare) -> Result<(), Stop> {
         let runs = self.rehearse(kind, prepare)?;
         self.reserve()?;
-        self.lanes.iter_mut().for_each(Lane::skip_stage);
-        self.apply::<0>()?;
-        self.apply::<1>()?;
+        self.on_each_lane(|lane, copy, _| lane.apply(copy))?;
         if runs && self.residue(&Input::new(0, 0, &[])) != 0 {
             return Err(Trap::Token.into());
         }
@@ -409,10 +251,12 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
     }
 
     fn handle(&mut self, input: &Input, out: &mut Emission) -> Result<Outcome, Stop> {
-        if has_second_core() {
-            return self.handle_on_two_cores(input, out);
-        }
-        self.run_phases(input, out)
+        let outcome = if has_second_core() {
+            self.handle_on_two_cores(input, out)?
+        } else {
+            self.run_phases(input, out)?
+        };
+        outcome.ok_or(Trap::ControlFlow.into())
     }
 
     fn stage(&mut self, inputs: [&Input; 2], unused: &mut Emission) {
@@ -423,23 +267,47 @@ impl<D: Dispatcher> Gate for HardenedGate<D> {
         Some(self.solos())
     }
 
-    fn commit_staged(&mut self, counts: [u64; 2]) -> Result<(), Stop> {
-        self.commit_batch(counts)
+    fn commit_staged(&mut self, counts: [u64; 2], unused: &mut Emission) -> Result<(), Stop> {
+        self.commit_batch(counts, unused)
     }
 
     fn query(&mut self, input: &Input, out: &mut Vec<u8>) -> Result<Option<Outcome>, Stop> {
-        self.run_query(input, out)
+        let unused = &mut Emission::default();
+        self.enter(input, unused)?;
+        if let Some(unhandled) = self.run_input(input, unused)? {
+            return Ok(Some(unhandled));
+        }
+        for lane in &mut self.lanes {
+            lane.outputs = lane.outbox.len();
+        }
+        self.compare_without_message()?;
+        for lane in &mut self.lanes {
+            // No jump can make the lane apply this log.
+            lane.noted = NOTHING;
+        }
+        let changes = |side: usize| would_change(black_box(&self.lanes[side]), &self.copies[side]);
+        match [changes(0), changes(1)] {
+            [true, true] => return Ok(None),
+            [false, false] => self.seal(),
+            _ => return Err(Trap::State.into()),
+        }
+        self.emit(0, out)?;
+        Ok(Some(Outcome::Handled(self.lanes[0].choice())))
     }
 
     fn probe(&mut self, handler: HandlerId, out: &mut Vec<u8>) -> Result<Option<u64>, Stop> {
         for (lane, copy) in self.lanes.iter_mut().zip(&self.copies) {
             lane.enter(&Input::new(0, 0, &[]), copy);
-            lane.skip_stage();
+            lane.skip_stages(1);
         }
         self.note_choice([Some(handler), Some(handler)]);
         let end = self.run_body()?;
-        self.lanes.iter_mut().for_each(Lane::skip_stage);
-        self.compare()?;
+        for lane in &mut self.lanes {
+            // No guard has chosen this handler.
+            lane.skip_stages(3);
+        }
+        self.compare(Self::judge_here)?;
+        self.seal();
         self.emit(0, out)?;
         self.lanes.iter_mut().for_each(Lane::clear);
         Ok(if let Next::Result(value) = end {

@@ -1,10 +1,10 @@
 //! Batches: the lanes run several inputs on the same logs, and then compare and commit once.
 //!
-//! On one core, each input runs in lockstep. On two, each lane runs the whole batch [by itself](Solo). The state does not change
-//! meanwhile, so both compare their reads as usual.
+//! Each input takes the phases of a single message up to the comparison, in lockstep or [by itself](Solo). Its outputs go to the
+//! host at once, because the next input may depend on them.
 //!
-//! An input that fails, is refused, catches a limit or reports to a testing tool stops the batch. The lanes then drop their logs and run the earlier inputs again,
-//! and the host handles that input as a single message.
+//! An input that fails, is refused, catches a limit or reports to a testing tool stops the batch. The lanes then drop their logs and
+//! run the earlier inputs again, and the host handles that input as a single message.
 
 use super::two_cores::Solo;
 use super::{HardenedGate, SCRUB_EVERY};
@@ -14,12 +14,11 @@ use crate::base::cores::{has_second_core, on_each};
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
+use crate::gate::Emission;
 use crate::gate::dispatch::Dispatcher;
-use crate::gate::{Emission, ON, Outcome, Phase, phases};
-use crate::lane::staged::Staged;
+use crate::lane::outbox::Outbox;
 use crate::memory::state::StateCopy;
-use crate::memory::{First, Second};
-use crate::seam::{keeps, touch};
+use crate::seam::{keeps, point, touch};
 
 /// The phases of a batch find their inputs in the lanes.
 const NO_INPUT: Input = Input {
@@ -30,20 +29,10 @@ const NO_INPUT: Input = Input {
 };
 
 impl<D: Dispatcher> HardenedGate<D> {
-    phases! {
-        run_staged, STAGED_NAMES:
-        receive_staged_a receive_staged_b check_received choose_handler run_handler note_a note_b check_notes end_phases
-    }
-
-    phases! {
-        run_commit, COMMIT_NAMES:
-        compare_staged reserve_room commit_a commit_b end_phases
-    }
-
     /// Runs an input in lockstep. Each lane notes whether it has stopped.
     #[inline(always)]
     pub(super) fn stage_in_lockstep(&mut self, inputs: [&Input; 2], unused: &mut Emission) {
-        if let Err(stop) = self.run_input(inputs, unused) {
+        if let Err(stop) = self.stage_input(inputs, unused) {
             std::hint::cold_path();
             for lane in &mut self.lanes {
                 touch(&lane.staged.stop);
@@ -53,13 +42,23 @@ impl<D: Dispatcher> HardenedGate<D> {
     }
 
     #[inline(always)]
-    fn run_input(&mut self, inputs: [&Input; 2], unused: &mut Emission) -> Result<(), Stop> {
+    fn stage_input(&mut self, inputs: [&Input; 2], unused: &mut Emission) -> Result<(), Stop> {
         self.lanes[0].enter_staged(inputs[0], &self.copies[0])?;
         black_box(&mut self.lanes[1]).enter_staged(inputs[1], &self.copies[1])?;
-        self.run_staged(&NO_INPUT, unused)?;
+        if self.run_input(&NO_INPUT, unused)?.is_none() {
+            self.end_input(&NO_INPUT, unused)?;
+        }
+        if self.lanes[1].outbox.len() != 0 {
+            self.seal();
+            let [a, b] = &mut self.lanes;
+            a.outbox.take_crcs(&b.outbox);
+        }
+        point!("sealed", |v: &mut crate::seam::Visitor| {
+            crate::gate::stepped::visit_all(v, &mut self.lanes, &mut self.copies);
+        });
         let [a, b] = &mut self.lanes;
-        a.noted = a.end_staged(0);
-        b.noted = black_box(&mut *b).end_staged(0);
+        a.noted = a.end_staged();
+        b.noted = black_box(&mut *b).end_staged();
         // The outputs of a pipe's last line leave before the commit.
         if a.staged.sum != b.staged.sum && keeps(Check::Delta) {
             return Err(Trap::Delta.into());
@@ -67,54 +66,34 @@ impl<D: Dispatcher> HardenedGate<D> {
         self.agreed(Trap::Handler)
     }
 
-    #[inline(always)]
-    fn receive_staged_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
-        let ([a, _], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
-        a.noted = a.receive_staged::<First>(copy_a, copy_b);
-        touch(&a.noted);
-        ON
-    }
-
-    #[inline(always)]
-    fn receive_staged_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
-        let ([_, b], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
-        b.noted = b.receive_staged::<Second>(black_box(copy_b), black_box(copy_a));
-        touch(&b.noted);
-        ON
-    }
-
-    /// The lanes know the outcome themselves.
-    #[inline(always)]
-    fn end_phases(&mut self, _: &Input, _: &mut Emission) -> Phase {
-        Ok(Some(Outcome::Handled(None)))
-    }
-
-    pub(super) fn solos(&mut self) -> [Solo<'_>; 2] {
-        let ([a, b], [copy_a, copy_b]) = (&mut self.lanes, &self.copies);
-        [Solo::new(a, copy_a, copy_b), Solo::new(b, copy_b, copy_a)]
-    }
-
     /// Commits the inputs that have ended. `counts` has their number, as the source of each lane has counted it.
-    pub(super) fn commit_batch(&mut self, counts: [u64; 2]) -> Result<(), Stop> {
+    pub(super) fn commit_batch(
+        &mut self,
+        counts: [u64; 2],
+        unused: &mut Emission,
+    ) -> Result<(), Stop> {
         let [a, b] = self.lanes.each_ref().map(|lane| &lane.staged);
         touch(a);
         touch(b);
         if [a.ended, b.ended] != counts || a.stop.is_some() != b.stop.is_some() {
             return Err(Trap::ControlFlow.into());
         }
-        let epochs = [0, 1].map(|side| self.lanes[side].epoch + self.lanes[side].staged.handled);
+        let epochs = [0, 1].map(|side| self.copies[side].epoch() + self.lanes[side].staged.handled);
         if !a.is_open() && !b.is_open() {
             return Ok(());
         } else if a.stop.is_some() {
-            self.repeat_ended()?;
+            self.repeat_ended(unused)?;
             if counts == [0; 2] {
                 return Ok(());
             }
         }
-        if has_second_core() {
-            self.commit_on_two_cores()?;
-        } else {
-            self.run_commit(&NO_INPUT, &mut Emission::default())?;
+        self.apart()?;
+        let first = &self.lanes[0];
+        touch(&first.ordinal);
+        self.check_constants(first.ordinal % SCRUB_EVERY < first.staged.ended)?;
+        self.commit(&NO_INPUT, unused)?;
+        for lane in &mut self.lanes {
+            lane.close_batch()?;
         }
         let is_done = self.lanes.iter().all(|lane| !lane.staged.is_open());
         if !is_done || self.copies.each_ref().map(StateCopy::epoch) != epochs {
@@ -125,80 +104,41 @@ impl<D: Dispatcher> HardenedGate<D> {
 
     /// Drops the logs, and reruns the inputs before the one that stopped. They must give the same results.
     #[cold]
-    fn repeat_ended(&mut self) -> Result<(), Stop> {
+    fn repeat_ended(&mut self, unused: &mut Emission) -> Result<(), Stop> {
+        if !self.lanes[0].staged.agrees_with(&self.lanes[1].staged) {
+            return Err(Trap::Delta.into());
+        }
         let earlier = self.lanes.each_mut().map(|lane| {
+            let earlier = (lane.staged.clone(), lane.frame.clone());
             lane.clear();
-            let earlier = lane.staged.clone();
             lane.staged.reset();
             earlier
         });
-        let [first, second] = &earlier;
-        if !first.agrees_with(second) {
-            return Err(Trap::Delta.into());
-        } else if first.ended == 0 {
+        let [(first, frames_a), (second, frames_b)] = &earlier;
+        if first.ended == 0 {
             return Ok(());
         }
+        let inputs_a = first.ended_inputs(frames_a);
+        let inputs_b = second.ended_inputs(frames_b);
         if has_second_core() {
             let [a, b] = self.solos();
-            on_each(|| repeat_alone(a, first), || repeat_alone(b, second));
+            on_each(|| repeat_alone(a, inputs_a), || repeat_alone(b, inputs_b));
         } else {
-            for (a, b) in first.ended_inputs().zip(second.ended_inputs()) {
-                self.stage_in_lockstep([&a, &b], &mut Emission::default());
+            for (a, b) in inputs_a.zip(inputs_b) {
+                self.stage_in_lockstep([&a, &b], unused);
             }
         }
         let mut pairs = self.lanes.iter().zip(&earlier);
-        if !pairs.all(|(lane, earlier)| lane.staged.agrees_with(earlier)) {
+        if !pairs.all(|(lane, (earlier, _))| lane.staged.repeats(earlier)) {
             return Err(Trap::Delta.into());
         }
         Ok(())
-    }
-
-    /// Whether the lanes agree on a whole batch.
-    fn check_batch(&self) -> Result<(), Stop> {
-        let [a, b] = &self.lanes;
-        self.apart()?;
-        self.check_buffers()?;
-        touch(&a.ordinal);
-        self.check_constants(a.ordinal % SCRUB_EVERY < a.staged.ended)?;
-        let is_same = a.staged.agrees_with(&b.staged) && a.work.delta.agrees_with(&b.work.delta);
-        if !is_same && keeps(Check::Delta) {
-            return Err(Trap::Delta.into());
-        }
-        Ok(())
-    }
-
-    /// Each core applies its own log, if its own comparison has succeeded.
-    fn commit_on_two_cores(&mut self) -> Result<(), Stop> {
-        let check = || black_box(&*self).check_batch();
-        let (verdict_a, verdict_b) = on_each(check, check);
-        verdict_a.and(verdict_b)?;
-        self.reserve()?;
-        let ([a, b], [copy_a, copy_b]) = (&mut self.lanes, &mut self.copies);
-        let (applied_a, applied_b) = on_each(
-            || verdict_a.and_then(|()| a.commit_staged(copy_a)),
-            || verdict_b.and_then(|()| b.commit_staged(copy_b)),
-        );
-        applied_a.and(applied_b)
-    }
-
-    fn compare_staged(&mut self, _: &Input, _: &mut Emission) -> Phase {
-        self.check_batch()?;
-        ON
-    }
-
-    fn commit_a(&mut self, _: &Input, _: &mut Emission) -> Phase {
-        self.lanes[0].commit_staged(&mut self.copies[0])?;
-        ON
-    }
-
-    fn commit_b(&mut self, _: &Input, _: &mut Emission) -> Phase {
-        black_box(&mut self.lanes[1]).commit_staged(&mut self.copies[1])?;
-        ON
     }
 }
 
-fn repeat_alone(mut lane: Solo, earlier: &Staged) {
-    for input in earlier.ended_inputs() {
-        lane.run_staged(&input);
+/// These outputs are only compared with those that have left, so each lane computes its own CRCs.
+fn repeat_alone<'f>(mut lane: Solo, inputs: impl Iterator<Item = Input<'f>>) {
+    for input in inputs {
+        lane.stage(&input, Outbox::seal);
     }
 }

@@ -1,23 +1,24 @@
-//! Handles a message with each lane on its own core.
+//! Runs an input with each lane on its own core.
 //!
-//! The cores meet three times. First each runs its lane from the input to the redo record; the state does not change
-//! meanwhile, so both compare their reads as usual. Then each compares the lanes. Last, each applies its own log, if its own
-//! comparison succeeded. Only core B computes the checksums of what leaves, so core A cannot approve itself.
+//! The lanes do not alternate. Each goes through the stages of the input by itself, and sums up its path. The state does not change
+//! meanwhile, so both compare their reads as usual. The gate then compares and commits as it does after lockstep, which makes the
+//! cores meet twice more.
 
 use super::HardenedGate;
+use super::commit::write_record;
 use crate::base::barrier::black_box;
 use crate::base::check::Check;
 use crate::base::cores::on_each;
-use crate::base::crc::crc32;
 use crate::base::error::Stop;
 use crate::base::trap::Trap;
 use crate::codec::input::Input;
 use crate::gate::agree::agree;
 use crate::gate::dispatch::{Dispatcher, agree_on_runs, alone};
-use crate::gate::{Emission, Outcome, append_with_crc, record};
+use crate::gate::{Emission, Outcome, Phase};
 use crate::lane::Lane;
-use crate::lane::choice::{check_way, handler, next_handler};
+use crate::lane::choice::{check_choice, handler, next_handler};
 use crate::lane::exec::{Bases, Next};
+use crate::lane::outbox::Outbox;
 use crate::lane::progress::{Stage, UNGUARDED};
 use crate::memory::state::StateCopy;
 use crate::memory::{First, Second};
@@ -30,21 +31,11 @@ pub(crate) struct Solo<'s> {
     pub(crate) lane: &'s mut Lane,
     own: &'s StateCopy,
     other: &'s StateCopy,
-    /// Sums up the blocks that the lane has run, and the errors that it has met.
-    path: u64,
 }
 
-/// Whether a handler ran, and the lane's path.
-type Run = (Result<bool, Stop>, u64);
-
 impl<'s> Solo<'s> {
-    pub(super) fn new(lane: &'s mut Lane, own: &'s StateCopy, other: &'s StateCopy) -> Solo<'s> {
-        Solo {
-            lane,
-            own,
-            other,
-            path: 0,
-        }
+    fn new(lane: &'s mut Lane, own: &'s StateCopy, other: &'s StateCopy) -> Solo<'s> {
+        Solo { lane, own, other }
     }
 
     /// The words of both state copies.
@@ -52,44 +43,32 @@ impl<'s> Solo<'s> {
         [self.own.words(), self.other.words()]
     }
 
-    /// The lane has the role `First`, which differs from `Second` only in what fault injection calls it.
-    fn run(mut self, input: &Input) -> Run {
-        (self.handle(black_box(input)), self.path)
-    }
-
+    /// Returns false if no guard holds.
     fn handle(&mut self, input: &Input) -> Result<bool, Stop> {
-        self.lane.enter(input, self.own);
-        self.lane.receive::<First>(self.own, self.other)?;
-        let has_run = self.run_handler()?;
-        let lane = &mut *self.lane;
-        if has_run && lane.makes_records() {
-            record::write_record(
-                &lane.constants,
-                &lane.work.delta,
-                self.own,
-                &mut lane.record,
-            );
-        }
-        Ok(has_run)
+        self.lane.enter(black_box(input), self.own);
+        self.run_input()
     }
 
-    /// Runs an input of a batch. The lane notes whether it has stopped.
-    pub(crate) fn run_staged(&mut self, input: &Input) {
-        let mut run = || {
+    /// Runs an input of a batch. `seal` gives its outputs their CRCs. The lane notes whether it has stopped.
+    #[inline]
+    pub(crate) fn stage(&mut self, input: &Input, seal: impl FnOnce(&mut Outbox)) {
+        let run = || {
             self.lane.enter_staged(input, self.own)?;
-            self.lane.receive_staged::<First>(self.own, self.other)?;
-            self.path = 0;
-            self.run_handler()?;
-            self.lane.end_staged(self.path)
+            self.run_input()?;
+            if self.lane.outbox.len() != 0 {
+                seal(&mut self.lane.outbox);
+            }
+            self.lane.end_staged()
         };
         if let Err(stop) = run() {
             self.lane.staged.stop = Some(stop);
         }
     }
 
-    /// Returns false if no guard holds.
-    #[inline(always)]
-    fn run_handler(&mut self) -> Result<bool, Stop> {
+    /// Returns false if no guard holds. The lane has the role `First`, which differs from `Second` only in what fault injection calls it.
+    #[inline(never)]
+    fn run_input(&mut self) -> Result<bool, Stop> {
+        self.lane.receive::<First>(self.own, self.other)?;
         let Some(body) = self.choose()? else {
             return Ok(false);
         };
@@ -100,6 +79,8 @@ impl<'s> Solo<'s> {
         lane.token = lane.work.halt;
         lane.advance();
         lane.note_message::<First>(self.own, self.other)?;
+        check_choice(lane)?;
+        write_record(lane, self.own);
         Ok(true)
     }
 
@@ -128,39 +109,18 @@ impl<'s> Solo<'s> {
         loop {
             self.lane.begin_region();
             let run = alone::<First>(self.lane, [self.own, self.other], start);
-            self.path = signature::step(self.path, run.path);
+            self.lane.path = signature::step(self.lane.path, run.path);
             match run.end {
                 Err(stop) if stop.is_error() => {
                     let position = self.lane.work.error_place.position;
-                    self.path = signature::step(self.path, u64::from(position) << 32 | stop.word());
+                    let error = u64::from(position) << 32 | stop.word();
+                    self.lane.path = signature::step(self.lane.path, error);
                     start = self.lane.undo_failed_attempt()?.ok_or(stop)?;
                 }
                 end => return end.map(drop),
             }
         }
     }
-}
-
-/// Applies a lane's log, if its own core has found that the lanes agree.
-fn commit(lane: &mut Lane, copy: &mut StateCopy, verdict: Result<bool, Stop>) -> Result<(), Stop> {
-    if !verdict? {
-        return Err(Trap::Handler.into());
-    }
-    lane.check_order(Stage::Compare)?;
-    // Compare, choice and record are done.
-    (0..3).for_each(|_| lane.skip_stage());
-    lane.advance();
-    let stamp = lane.stamp();
-    lane.work.delta.apply(stamp, copy)?;
-    lane.advance();
-    Ok(())
-}
-
-/// The checksums of a lane's record and of each of its frames.
-fn checksums(lane: &Lane) -> Vec<u32> {
-    let frames = (0..lane.outbox.len()).filter_map(|index| lane.outbox.frame(index));
-    let all = [lane.record.as_slice()].into_iter().chain(frames);
-    all.map(crc32).collect()
 }
 
 /// Runs a region of a handler that no message belongs to, each lane on its own core.
@@ -180,76 +140,29 @@ pub(super) fn run_region(
 }
 
 impl<D: Dispatcher> HardenedGate<D> {
-    #[inline(never)]
-    pub(super) fn handle_on_two_cores(
-        &mut self,
-        input: &Input,
-        out: &mut Emission,
-    ) -> Result<Outcome, Stop> {
-        let [a, b] = self.solos();
-        let (a, b) = on_each(|| a.run(input), || b.run(input));
-        let judge = || black_box(&*self).judge(input, [a, b]);
-        let (verdict_a, verdict_b) = on_each(judge, judge);
-        if !agree(verdict_a, verdict_b, Trap::Handler)? {
-            return Ok(Outcome::Unhandled(self.lanes[0].kind));
-        }
-        self.reserve()?;
-        let ([a, b], [copy_a, copy_b]) = (&mut self.lanes, &mut self.copies);
-        let (applied, checksums) = on_each(
-            || commit(a, copy_a, verdict_a),
-            || commit(b, copy_b, verdict_b).map(|()| checksums(b)),
-        );
-        applied?;
-        self.emit_with(input, &checksums?, out)?;
-        Ok(Outcome::Handled(self.lanes[0].choice()))
+    pub(super) fn solos(&mut self) -> [Solo<'_>; 2] {
+        let [a, b] = &mut self.lanes;
+        let [copy_a, copy_b] = &self.copies;
+        [Solo::new(a, copy_a, copy_b), Solo::new(b, copy_b, copy_a)]
     }
 
-    /// Whether a handler ran, if the lanes agree in everything.
-    fn judge(
-        &self,
-        input: &Input,
-        [(end_a, way_a), (end_b, way_b)]: [Run; 2],
-    ) -> Result<bool, Stop> {
+    #[inline(never)]
+    pub(super) fn handle_on_two_cores(&mut self, input: &Input, out: &mut Emission) -> Phase {
+        let [mut a, mut b] = self.solos();
+        let (end_a, end_b) = on_each(|| a.handle(input), || b.handle(input));
         self.check_entered(input)?;
         self.apart()?;
         let [a, b] = &self.lanes;
         let end = agree(end_a, end_b, Trap::Handler);
         let is_same =
-            way_a == way_b && a.kind == b.kind && a.work.error_place == b.work.error_place;
+            a.path == b.path && a.kind == b.kind && a.work.error_place == b.work.error_place;
         if !is_same && !end.is_err_and(Stop::is_trap) && keeps(Check::Decision) {
             return Err(Trap::ControlFlow.into());
         }
-        if end? {
-            self.check_agreement()?;
-            self.lanes.iter().try_for_each(check_way)?;
-            self.check_records()?;
+        if !end? {
+            return Ok(Some(Outcome::Unhandled(a.kind)));
         }
-        end
-    }
-
-    /// The bytes of lane A under core B's checksums.
-    fn emit_with(
-        &mut self,
-        input: &Input,
-        checksums: &[u32],
-        out: &mut Emission,
-    ) -> Result<(), Stop> {
-        let residue = self.residue(input);
-        let [a, b] = &mut self.lanes;
-        let (of_record, of_frames) = checksums.split_first().ok_or(Trap::Output)?;
-        if of_frames.len() != a.outbox.len() || !out.frames.is_empty() || !out.record.is_empty() {
-            return Err(Trap::Output.into());
-        }
-        if a.makes_records() {
-            append_with_crc(&a.record, of_record ^ residue, &mut out.record);
-        }
-        let has_record = out.record.is_empty() != b.makes_records();
-        for (index, crc) in of_frames.iter().enumerate() {
-            let frame = a.outbox.frame(index).filter(|_| has_record);
-            append_with_crc(frame.ok_or(Trap::Output)?, crc ^ residue, &mut out.frames);
-        }
-        // Lane B spoils its outbox when the next message enters. It cannot leave without lane A's.
-        a.outbox.spoil(a.poison);
-        Ok(())
+        self.commit(input, out)?;
+        self.send(input, out)
     }
 }
