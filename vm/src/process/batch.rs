@@ -10,6 +10,8 @@ use crate::base::error::{Refusal, RuntimeError};
 use crate::base::fill::drop_bytes;
 use crate::base::trap::Trap;
 use crate::gate::{Gate, SPOILT, record};
+use crate::lane::Lane;
+use crate::lane::progress::Reached;
 use crate::program::{HandlerId, HandlerKind};
 
 /// What a batch of inputs gave. A host keeps one and uses it again and again.
@@ -87,8 +89,30 @@ impl<M: Mode> Process<M> {
                 _ => {}
             }
             batch.ends.push(end);
+            self.confirm_commit(lengths, batch)?;
         }
         Ok(())
+    }
+
+    /// The outcome of an input exists only once, so a fault can make a committed input look unhandled, or skip its outputs. The
+    /// last lane knows whether it has committed. `lengths` are those before the input.
+    #[inline(never)]
+    fn confirm_commit(&mut self, lengths: [usize; 2], batch: &mut Batch) -> Result<(), Failure> {
+        let reached = self.gate.parts().0.last().and_then(Lane::reached);
+        let is_handled = matches!(black_box(&*batch).ends.last(), Some(End::Handled(_)));
+        if reached != Some(Reached::Commit) || is_handled && batch.epoch == self.epoch() {
+            return Ok(());
+        }
+        batch.ends.pop();
+        Err(self.take_back(lengths, batch))
+    }
+
+    /// Stops the process, and leaves only what the earlier inputs gave.
+    #[cold]
+    fn take_back(&mut self, [records, frames]: [usize; 2], batch: &mut Batch) -> Failure {
+        batch.records.truncate(records);
+        batch.frames.truncate(frames);
+        self.fail(Trap::Output.into())
     }
 
     /// Hands over what a handled message gave, if all of it is there and intact.
@@ -117,9 +141,7 @@ impl<M: Mode> Process<M> {
         self.spoil();
         // A jump back can append the same bytes twice.
         if black_box(&*batch).lengths() != expected {
-            batch.records.truncate(lengths[0]);
-            batch.frames.truncate(lengths[1]);
-            return Err(self.fail(Trap::Output.into()));
+            return Err(self.take_back(lengths, batch));
         }
         Ok(())
     }
@@ -145,6 +167,26 @@ mod tests {
         process.out.frames.extend(frames);
         process.out.record.extend(record);
         (process.append(before, [0; 2], &mut batch), batch)
+    }
+
+    #[test]
+    fn a_commit_that_the_host_would_not_hear_of_stops_the_process() {
+        let confirm = |end: End, epoch: u64| {
+            // The start is a commit too.
+            let mut process =
+                Process::<Hardened>::start(&program(), &options()).expect("it starts");
+            let mut batch = Batch {
+                epoch,
+                ends: vec![end],
+                ..Batch::default()
+            };
+            process.confirm_commit([0; 2], &mut batch)
+        };
+        let lost = Err(Failure::Trap(Trap::Output));
+        assert_eq!(confirm(End::Handled(HandlerId(0)), 1), Ok(()));
+        assert_eq!(confirm(End::Handled(HandlerId(0)), 0), lost);
+        assert_eq!(confirm(End::Unhandled(HandlerKind::Start), 1), lost);
+        assert_eq!(confirm(End::Refused(Refusal::Stale), 1), lost);
     }
 
     #[test]
