@@ -2,11 +2,11 @@
 
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_sim::{Cluster, Settings, Span};
+use pasc_sim::{Cluster, Scenario, Settings, Span};
 
 #[derive(Args)]
 #[command(next_help_heading = "Faults in the host")]
-#[group(conflicts_with_all = ["replay", "seeds", "all", "shrink", "log", "chart", "json", "record", "compare"])]
+#[group(conflicts_with_all = ["seeds", "all", "shrink", "log", "chart", "json", "record", "compare"])]
 pub(crate) struct HostFaultArgs {
     /// Flip this many bits in the nodes' own code around the machine, each in a copy of a run; needs Linux on x86-64
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..))]
@@ -14,26 +14,33 @@ pub(crate) struct HostFaultArgs {
     /// With `--host-faults`: stop after this much real time, such as `30m`
     #[arg(long, value_name = "DURATION", value_parser = Span::parse, requires = "host_faults")]
     stop_after: Option<Span>,
-    /// Repeat one fault that `--host-faults` has reported
-    #[arg(long, value_name = "FAULT", conflicts_with = "host_faults")]
+    /// Flip a bit in each operand of each instruction that one run executes in this function of the nodes, such as `Core::link_peer`; repeatable
+    #[arg(long, value_name = "FUNCTION", conflicts_with = "host_faults")]
+    sweep: Vec<String>,
+    /// Repeat one fault that `--host-faults` or `--sweep` has reported
+    #[arg(long, value_name = "FAULT", conflicts_with_all = ["host_faults", "sweep"])]
     replay_fault: Option<String>,
 }
 
 impl HostFaultArgs {
     pub(super) fn is_wanted(&self) -> bool {
-        self.host_faults.is_some() || self.replay_fault.is_some()
+        self.host_faults.is_some() || !self.sweep.is_empty() || self.replay_fault.is_some()
     }
 }
+
+/// Gives the run of each seed.
+type Scenarios<'s> = &'s (dyn Fn(u64) -> Scenario + Sync);
 
 pub(super) use campaign::run;
 
 #[cfg(not(all(feature = "inject", target_os = "linux", target_arch = "x86_64")))]
 mod campaign {
-    use super::{Cluster, Code, Failed, Settings};
+    use super::{Cluster, Code, Failed, Scenarios, Settings};
 
     pub(in crate::sim) fn run(
         _: &crate::sim::SimArgs,
         _: &Cluster,
+        _: Scenarios,
         _: Settings,
     ) -> Result<Code, Failed> {
         Err(Failed::usage(
@@ -44,7 +51,7 @@ mod campaign {
 
 #[cfg(all(feature = "inject", target_os = "linux", target_arch = "x86_64"))]
 mod campaign {
-    use super::{Cluster, Code, Failed, Settings};
+    use super::{Cluster, Code, Failed, Scenarios, Settings};
     use crate::sim::{SimArgs, processors, report};
     use pasc_console::progress::Shared;
     use pasc_console::report::{count_grouped, grouped, say};
@@ -97,6 +104,10 @@ mod campaign {
                     "`{name}` is not the name of a fault, such as `1/5210/8f3c21`"
                 ))
             })?),
+            None if !args.host.sweep.is_empty() => Plan::Sweep {
+                seed: args.seed,
+                functions: args.host.sweep.clone(),
+            },
             None => Plan::Draw {
                 first_seed: args.seed,
                 faults: args.host.host_faults.unwrap_or(1),
@@ -105,8 +116,12 @@ mod campaign {
         })
     }
 
-    fn judge(cluster: &Cluster, seed: u64, settings: Settings) -> Result<Verdict, String> {
-        let (outcome, _) = Worker::new(cluster).run(&Scenario::draw(cluster, seed), settings)?;
+    fn judge(
+        cluster: &Cluster,
+        scenario: &Scenario,
+        settings: Settings,
+    ) -> Result<Verdict, String> {
+        let (outcome, _) = Worker::new(cluster).run(scenario, settings)?;
         let Some(violation) = outcome.violations.first() else {
             return Ok(outcome.undecided.map_or(Verdict::Sound, Verdict::Undecided));
         };
@@ -135,6 +150,7 @@ mod campaign {
     pub(in crate::sim) fn run(
         args: &SimArgs,
         cluster: &Cluster,
+        scenarios: Scenarios,
         settings: Settings,
     ) -> Result<Code, Failed> {
         let (plan, began, progress) = (plan(args)?, Instant::now(), Shared::new());
@@ -152,7 +168,8 @@ mod campaign {
                 false => ControlFlow::Continue(()),
             }
         };
-        simulated::run(&plan, &|seed| judge(cluster, seed, settings), &mut note)
+        let run_seed = |seed| judge(cluster, &scenarios(seed), settings);
+        simulated::run(&plan, &run_seed, &mut note)
             .map_err(|error| Failed::usage(error.to_string()))?;
         drop(progress);
         let count = |effect| counts.get(&effect).copied().unwrap_or(0);

@@ -124,7 +124,8 @@ pub(crate) fn sim(args: &SimArgs) -> Result<Code, Failed> {
         ..Settings::default()
     };
     if args.host.is_wanted() {
-        return host_faults::run(args, &cluster, settings);
+        let draw = |seed| Scenario::draw(&cluster, seed);
+        return host_faults::run(args, &cluster, &draw, settings);
     }
     if one::is_wanted(args) || one::has_debug(&cluster) {
         one::show(

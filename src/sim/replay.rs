@@ -208,6 +208,9 @@ pub(super) fn replay(args: &SimArgs, path: &Path) -> Result<Code, Failed> {
         schedule: replay.schedule,
         story,
     };
+    if args.host.is_wanted() {
+        return super::host_faults::run(args, &cluster, &|_| scenario.clone(), settings);
+    }
     let outcome = show(&cluster, args, &scenario, settings)?;
     super::service::warn(&cluster);
     // The story says what must happen, and that may be a deploy that fails.

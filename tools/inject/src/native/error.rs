@@ -53,6 +53,13 @@ pub enum NativeError {
     Lost(String),
 }
 
+impl NativeError {
+    /// Converts the error of a system call. `what` completes "the system could not".
+    pub fn system<E: ToString>(what: &'static str) -> impl Fn(E) -> NativeError {
+        move |error| NativeError::System(what, error.to_string())
+    }
+}
+
 impl From<WorkerError> for NativeError {
     fn from(error: WorkerError) -> NativeError {
         NativeError::System("run a thread", error.0)

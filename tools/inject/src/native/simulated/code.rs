@@ -1,6 +1,5 @@
 //! The machine code of this process: which instructions belong to the host, and breakpoints on them.
 
-use super::system;
 use crate::native::error::NativeError;
 use crate::native::names::function_name;
 use iced_x86::{Decoder, DecoderOptions, Instruction};
@@ -53,8 +52,8 @@ pub(super) fn loaded() -> Option<&'static Code> {
 }
 
 pub(super) fn load() -> Result<&'static Code, NativeError> {
-    let file = map_executable().map_err(system("read the executable"))?;
-    let file = object::File::parse(file).map_err(system("read the executable"))?;
+    let file = map_executable().map_err(NativeError::system("read the executable"))?;
+    let file = object::File::parse(file).map_err(NativeError::system("read the executable"))?;
     let stripped = || NativeError::Stripped("pasc".to_owned());
     let text = file.section_by_name(".text").ok_or_else(stripped)?;
     // SAFETY: this only reads a number that the kernel has passed to the process.
@@ -146,6 +145,12 @@ impl Code {
         before
             .last()
             .map_or(("", 0), |(start, name)| (name, place - start))
+    }
+
+    /// The targets in the functions whose names contain this text.
+    pub(super) fn targets_in(&self, name: &str) -> Vec<u64> {
+        let is_inside = |place: &u64| self.function(*place).0.contains(name);
+        self.targets.iter().copied().filter(is_inside).collect()
     }
 
     pub(super) fn is_simulator(&self, place: u64) -> bool {

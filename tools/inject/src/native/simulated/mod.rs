@@ -8,6 +8,8 @@
 //! child flips a bit and goes on. As long as the nodes send and write what they did in the first run, nothing can be wrong, so most
 //! children end within milliseconds. The others restart the node, and run until the simulator has judged them.
 //!
+//! A *sweep* draws nothing. It tries each operand of each instruction that one seed executes in the chosen functions.
+//!
 //! | module | contents |
 //! | --- | --- |
 //! | `code` | the instructions of the host, and breakpoints on them |
@@ -53,6 +55,11 @@ pub enum Plan {
         faults: u64,
         workers: u64,
     },
+    Sweep {
+        seed: u64,
+        /// Parts of the names of functions.
+        functions: Vec<String>,
+    },
     Replay(Fault),
 }
 
@@ -64,21 +71,32 @@ pub struct Fault {
     calls: u64,
     /// The address of the instruction in the executable's file.
     place: u64,
+    /// In a sweep, the number of the operand. Otherwise the other fields are the seed of a draw.
+    operand: Option<usize>,
 }
 
 impl std::fmt::Display for Fault {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        write!(f, "{}/{}/{:x}", self.seed, self.calls, self.place)
+        write!(f, "{}/{}/{:x}", self.seed, self.calls, self.place)?;
+        match self.operand {
+            Some(operand) => write!(f, ".{operand}"),
+            None => Ok(()),
+        }
     }
 }
 
 impl Fault {
     pub fn parse(text: &str) -> Option<Fault> {
         let [seed, calls, place] = Vec::from_iter(text.split('/')).try_into().ok()?;
+        let (place, operand) = match place.split_once('.') {
+            Some((place, operand)) => (place, Some(operand.parse().ok()?)),
+            None => (place, None),
+        };
         Some(Fault {
             seed: seed.parse().ok()?,
             calls: calls.parse().ok()?,
             place: u64::from_str_radix(place, 16).ok()?,
+            operand,
         })
     }
 }
@@ -108,8 +126,8 @@ pub struct Finding {
     pub problem: String,
 }
 
-/// A worker's line in the pipe. The error is a sentence.
-type Line = Result<Finding, String>;
+/// A worker's line in the pipe. `None` ends a sweep, and the error is a sentence.
+type Line = Result<Option<Finding>, String>;
 
 /// Ends its process when it is dropped.
 struct Child(Pid);
@@ -128,17 +146,22 @@ pub fn run(
     report: &mut (dyn FnMut(Finding) -> ControlFlow<()> + Send),
 ) -> Result<(), NativeError> {
     let code = code::load()?;
+    if let Plan::Sweep { functions, .. } = plan
+        && let Some(name) = functions
+            .iter()
+            .find(|name| code.targets_in(name).is_empty())
+    {
+        return Err(NativeError::NoFault(format!(
+            "the host has no function with `{name}` in its name; the compiler may have inlined it"
+        )));
+    }
     std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().stack_size(STACK_BYTES);
         let work = thread.spawn_scoped(scope, || supervise(code, plan, scenario, report));
-        let work = work.map_err(system("start a thread"))?;
+        let work = work.map_err(NativeError::system("start a thread"))?;
         work.join()
             .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
     })
-}
-
-fn system<E: ToString>(what: &'static str) -> impl Fn(E) -> NativeError {
-    move |error| NativeError::System(what, error.to_string())
 }
 
 fn supervise(
@@ -151,23 +174,28 @@ fn supervise(
         Plan::Draw {
             workers, faults, ..
         } => (workers, faults),
+        Plan::Sweep { .. } => (1, u64::MAX),
         Plan::Replay(_) => (1, 1),
     };
-    let (reader, writer) = io::pipe().map_err(system("make a pipe"))?;
+    let (reader, writer) = io::pipe().map_err(NativeError::system("make a pipe"))?;
     let mut children = Vec::new();
     for index in 0..workers {
         // SAFETY: the caller promises that no other thread holds a lock.
-        match unsafe { fork() }.map_err(system("start a process"))? {
+        match unsafe { fork() }.map_err(NativeError::system("start a process"))? {
             ForkResult::Child => worker::run(code, plan, index, scenario, writer),
             ForkResult::Parent { child } => children.push(Child(child)),
         }
     }
     drop(writer);
     for line in BufReader::new(reader).lines() {
-        let line = line.map_err(system("read from a worker"))?;
-        let line: Line = serde_json::from_str(&line).map_err(system("read from a worker"))?;
+        let line = line.map_err(NativeError::system("read from a worker"))?;
+        let line: Line =
+            serde_json::from_str(&line).map_err(NativeError::system("read from a worker"))?;
+        let Some(finding) = line.map_err(NativeError::NoFault)? else {
+            return Ok(());
+        };
         left -= 1;
-        if report(line.map_err(NativeError::NoFault)?).is_break() || left == 0 {
+        if report(finding).is_break() || left == 0 {
             return Ok(());
         }
     }

@@ -1,8 +1,9 @@
-//! Picks a value that an instruction is about to read, and flips one of its bits.
+//! Finds the values that an instruction is about to read, and flips a bit of one.
 //!
 //! The draw prefers numbers to pointers and low bits to high ones, because a wild pointer or length mostly just crashes the node.
 
 use super::code::Code;
+use crate::native::tracer::code::flags;
 use iced_x86::{
     Instruction, InstructionInfoFactory, Mnemonic, OpAccess, OpKind, Register, UsedMemory,
 };
@@ -95,15 +96,9 @@ impl Operand {
     }
 }
 
-/// `None` if the instruction reads nothing that suits.
-pub(super) fn pick(
-    code: &Code,
-    instruction: &Instruction,
-    context: &mut mcontext_t,
-    random: &mut SplitMix64,
-) -> Option<Bit> {
+fn operands(code: &Code, instruction: &Instruction, context: &mut mcontext_t) -> Vec<Operand> {
     let mut factory = InstructionInfoFactory::new();
-    let info = factory.info(Some(instruction).filter(|it| may_read(it))?);
+    let info = factory.info(instruction);
     let mut operands = Vec::new();
     for used in info
         .used_registers()
@@ -115,14 +110,46 @@ pub(super) fn pick(
     for used in info.used_memory().iter().filter(|it| is_read(it.access())) {
         operands.extend(in_memory(code, context, used));
     }
+    operands
+}
+
+fn flag(context: &mut mcontext_t, bit: u16) -> Bit {
+    let start = std::ptr::from_mut(&mut context.gregs[libc::REG_EFL as usize]);
+    Bit::new(start.cast(), bit.into(), "the flags")
+}
+
+/// One bit of each value that the instruction reads, and each flag that it reads, which inverts a branch.
+///
+/// A number changes by one, and a pointer by one word. These are the changes that are least likely to crash the node.
+pub(super) fn each(code: &Code, instruction: &Instruction, context: &mut mcontext_t) -> Vec<Bit> {
+    let mut bits = Vec::new();
+    for operand in operands(code, instruction, context) {
+        let bit = if operand.is_pointer() { 3 } else { 0 };
+        bits.push(Bit::new(operand.start, bit, &operand.name));
+    }
+    let flags = flags(instruction.rflags_read());
+    bits.extend(flags.into_iter().map(|bit| flag(context, bit)));
+    bits
+}
+
+/// A random bit. `None` if the instruction reads nothing that suits.
+pub(super) fn pick(
+    code: &Code,
+    instruction: &Instruction,
+    context: &mut mcontext_t,
+    random: &mut SplitMix64,
+) -> Option<Bit> {
+    if !may_read(instruction) {
+        return None;
+    }
+    let mut operands = operands(code, instruction, context);
     let takes_pointers = random.below(POINTER_ODDS) == 0;
     operands.retain(|it| takes_pointers || !it.is_pointer());
-    let flags = crate::native::tracer::code::flags(instruction.rflags_read());
+    let flags = flags(instruction.rflags_read());
     let choices = operands.len() + usize::from(!flags.is_empty());
     let Some(operand) = operands.get(random.below(choices as u64) as usize) else {
-        let bit = usize::from(*flags.get(random.below(flags.len() as u64) as usize)?);
-        let start = std::ptr::from_mut(&mut context.gregs[libc::REG_EFL as usize]);
-        return Some(Bit::new(start.cast(), bit, "the flags"));
+        let bit = *flags.get(random.below(flags.len() as u64) as usize)?;
+        return Some(flag(context, bit));
     };
     let reach = random.pick(&[1, 1, 8, 8 * operand.bytes as u64]);
     let bit = random.below(reach) as usize;

@@ -31,6 +31,8 @@ const STEPPING_ODDS: u64 = 5;
 const MAX_STEPS: u64 = 200;
 /// One in this many trials is thorough.
 const THOROUGH_ODDS: u64 = 24;
+/// A sweep divides the run into this many periods, and tries the first execution of an instruction in each.
+const SWEPT_PERIODS: u64 = 3;
 
 /// The flag that stops the processor after each instruction.
 const SINGLE_STEP: i64 = 1 << 8;
@@ -60,6 +62,16 @@ struct Breakpoint {
     calls: u64,
     is_brief: bool,
     retries: u8,
+    aim: Aim,
+}
+
+/// Which bits flip at a breakpoint.
+#[derive(Clone, Copy)]
+enum Aim {
+    Random,
+    /// A bit of each operand, in a trial of its own.
+    EachOperand,
+    Operand(usize),
 }
 
 /// What the run without a fault has done.
@@ -123,6 +135,7 @@ pub(super) fn run(
             faults / workers + u64::from(index < faults % workers),
             workers,
         ),
+        Plan::Sweep { seed, .. } => (seed, u64::MAX, 1),
         Plan::Replay(fault) => (fault.seed, 1, 1),
     };
     WORKER.set(Some(Worker {
@@ -198,6 +211,10 @@ fn run_seed(plan: &Plan, seed: u64, scenario: Scenario) -> Result<(), String> {
     });
     match plan {
         Plan::Draw { .. } => Ok(()),
+        Plan::Sweep { .. } => {
+            with_worker(|worker| worker.send(&Ok(None)));
+            exit()
+        }
         Plan::Replay(fault) => Err(format!(
             "there is no fault {fault}; its name holds only for the same build of pasc, files and options"
         )),
@@ -230,16 +247,19 @@ impl Worker {
             calls: 0,
             is_brief: random.below(LASTING_ODDS) != 0,
             retries: 0,
+            aim: Aim::Random,
         };
         let count = BREAKPOINTS_PER_FAULT * self.faults_left.clamp(100, FAULTS_PER_SEED);
-        let mut planned = match *plan {
+        let mut planned = match plan {
             Plan::Draw { .. } => Vec::from_iter((0..count).map(draw)),
-            Plan::Replay(Fault { calls, place, .. }) => vec![Breakpoint {
-                place,
+            Plan::Sweep { functions, .. } => self.plan_sweep(functions, reference.virtual_time),
+            Plan::Replay(fault) => vec![Breakpoint {
+                place: fault.place,
                 time: 0,
-                calls,
+                calls: fault.calls,
                 is_brief: false,
                 retries: MAX_RETRIES,
+                aim: fault.operand.map_or(Aim::Random, Aim::Operand),
             }],
         };
         planned.retain(|it| self.code.targets.binary_search(&it.place).is_ok());
@@ -250,6 +270,21 @@ impl Worker {
             reference: Some(reference),
             ..Run::default()
         };
+    }
+
+    fn plan_sweep(&self, functions: &[String], virtual_time: u64) -> Vec<Breakpoint> {
+        let places = functions.iter().flat_map(|name| self.code.targets_in(name));
+        let in_each_period = |place| {
+            (0..SWEPT_PERIODS).map(move |period| Breakpoint {
+                place,
+                time: virtual_time * period / SWEPT_PERIODS,
+                calls: 0,
+                is_brief: false,
+                retries: 0,
+                aim: Aim::EachOperand,
+            })
+        };
+        places.flat_map(in_each_period).collect()
     }
 
     fn update_breakpoints(&mut self) {
@@ -284,9 +319,10 @@ impl Worker {
             seed: self.run.seed,
             calls: breakpoint.calls,
             place,
+            operand: None,
         };
         match node {
-            Some(victim) => self.fork_trial(fault, victim, context),
+            Some(victim) => self.fork_trials(fault, breakpoint.aim, victim, context),
             None if breakpoint.retries < MAX_RETRIES => {
                 breakpoint.retries += 1;
                 self.run.planned.push(breakpoint);
@@ -295,12 +331,32 @@ impl Worker {
         }
     }
 
+    /// Returns in each child at once, and in the parent when all children have ended.
+    fn fork_trials(&mut self, fault: Fault, aim: Aim, victim: usize, context: &mut mcontext_t) {
+        let operands = match aim {
+            Aim::Random => return self.fork_trial(fault, victim, context),
+            Aim::EachOperand => 0..self.each_bit(fault.place, context).len(),
+            Aim::Operand(operand) => operand..operand.saturating_add(1),
+        };
+        for operand in operands.map(Some) {
+            self.fork_trial(Fault { operand, ..fault }, victim, context);
+            if self.trial.is_some() {
+                return;
+            }
+        }
+    }
+
     /// Returns in the child at once, and in the parent when the child has ended.
     fn fork_trial(&mut self, fault: Fault, victim: usize, context: &mut mcontext_t) {
         let mut random = SplitMix64(mix(mix(fault.seed) ^ fault.calls) ^ fault.place);
         let is_thorough = random.below(THOROUGH_ODDS) == 0;
-        let steps_left = u64::from(random.below(STEPPING_ODDS) == 0) * random.below(MAX_STEPS);
-        let bit = self.pick_bit(fault.place, context, &mut random);
+        let mut steps_left = 0;
+        let bit = if let Some(operand) = fault.operand {
+            self.each_bit(fault.place, context).into_iter().nth(operand)
+        } else {
+            steps_left = u64::from(random.below(STEPPING_ODDS) == 0) * random.below(MAX_STEPS);
+            self.pick_bit(fault.place, context, &mut random)
+        };
         let (Some(reference), true) = (&self.run.reference, bit.is_some() || steps_left > 0) else {
             return;
         };
@@ -346,15 +402,22 @@ impl Worker {
     }
 
     fn pass_on(&mut self, fault: Fault, (effect, place, problem): Report) {
-        self.send(&Ok(Finding {
+        self.send(&Ok(Some(Finding {
             fault,
             effect,
             place,
             problem,
-        }));
+        })));
         self.faults_left -= 1;
         if self.faults_left == 0 {
             exit();
+        }
+    }
+
+    fn each_bit(&self, place: u64, context: &mut mcontext_t) -> Vec<operand::Bit> {
+        match self.code.decode(place).next() {
+            Some(instruction) => operand::each(self.code, &instruction, context),
+            None => Vec::new(),
         }
     }
 
