@@ -2,6 +2,7 @@
 
 use clap::{Args, ValueEnum};
 use pasc_inject::ModeName;
+use pasc_inject::native::Preset;
 use pasc_load::Load;
 use pasc_run::cli::mode;
 use pasc_run::cli::run::{ReplayArgs, Studied};
@@ -19,12 +20,8 @@ const CHECKS: &str = "Testing the checks";
 pub(crate) enum Level {
     /// Memory and control flow of the virtual machine
     Machine,
-    /// Messages on their way between processes
-    Message,
     /// Processor registers and memory of the running `pasc` executable (only Linux on x86-64)
     Native,
-    /// Registers and memory of real nodes, around the virtual machine; needs no program or trace (only Linux on x86-64)
-    Host,
     /// Registers and memory of a whole `pasc run`, judged by its stdout, result files and exit code (only Linux on x86-64)
     Run,
 }
@@ -59,9 +56,6 @@ Examples:
   Inject 2,000 faults into a running server, while a client checks the server's answers:
     pasc inject --attach 4711 --load redis=127.0.0.1:6379 --samples 2000
 
-  Inject 1,000 faults into real nodes, restart them, and check that they lost no write:
-    pasc inject --level host
-
   Inject 1,000 faults anywhere in `pasc run`, while it reads a CSV file:
     pasc inject bank.pasc --trace statement.csv --level run --as Payment
 
@@ -87,7 +81,7 @@ pub(crate) struct InjectArgs {
     /// Whether to detect corruption; repeat the option to compare modes
     #[arg(long, value_parser = mode::parser(), default_value = mode::DEFAULT)]
     pub(crate) mode: Vec<ModeName>,
-    /// Inject this many random faults [default: every possible fault; with --load, or --level native, host or run: 1000]
+    /// Inject this many random faults [default: every possible fault; with --load, or --level native or run: 1000]
     #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u64).range(1..=MAX_SAMPLES))]
     pub(crate) samples: Option<u64>,
     /// Write the report as a web page
@@ -110,19 +104,14 @@ pub(crate) struct InjectArgs {
     /// With `--level native`, PLACE must be one of registers, memory, jumps, bases, flags, direction, code,
     /// constants and functions.
     ///
-    /// With `--level host`, it must be one of registers, hot-stack, hot-heap, stack, heap and statics.
-    ///
     /// With `--level run`, it must be one of registers, stack, heap, operands, code and constants.
     #[arg(long, verbatim_doc_comment, value_name = "PLACE", help_heading = CHOICE)]
     pub(crate) only: Option<String>,
     /// Inject only faults that are hard to detect, from a predefined set such as `outputs`
     ///
-    /// The sets are skipped-lane, code, bases, outputs, checks, input, state, growth and recovery.
+    /// The sets are skipped-lane, code, bases, outputs, checks, input, state and growth.
     ///
     /// With `--level native`, the available sets are `targeted`, `recovery` and `full`.
-    ///
-    /// With `--level host`, `single` tests a node that runs alone, and `member` one of three. `service` tests a member of a
-    /// service during deploys, copies and healing.
     #[arg(long, value_name = "NAME", help_heading = CHOICE)]
     pub(crate) campaign: Option<String>,
     /// Newer version of the program that the process continues with, for `--level native --campaign recovery`
@@ -144,7 +133,7 @@ pub(crate) struct InjectArgs {
     /// Inject only this fault, copied from an earlier report, such as `1:2:a.register[3]:flip:4`
     #[arg(long, value_name = "FAULT", help_heading = CHOICE)]
     pub(crate) replay: Option<String>,
-    /// Executable to inject faults into, with `--level native`, `host` or `run` [default: `pasc` itself]
+    /// Executable to inject faults into, with `--level native` or `run` [default: `pasc` itself]
     #[arg(long, value_name = "FILE", help_heading = CHOICE)]
     pub(crate) binary: Option<PathBuf>,
     /// Inject faults only during this phase or function, such as `apply_a`, `interpreter` or `map::insert`
@@ -170,9 +159,6 @@ pub(crate) struct InjectArgs {
     /// Server to send requests to during the test, as `redis=ADDRESS:PORT`, `lua=ADDRESS:PORT` (Redis with scripts) or `zookeeper=ADDRESS:PORT`; every answer is checked
     #[arg(long, value_name = "PROTOCOL=ADDRESS", conflicts_with = "file", help_heading = SERVER)]
     pub(crate) load: Option<Load>,
-    /// Turn off each check of the virtual machine in turn, and search for a fault that then goes unnoticed
-    #[arg(long, conflicts_with_all = ["without", "html", "resume"], help_heading = CHECKS)]
-    pub(crate) mutate: bool,
     /// Turn off one check of the virtual machine; with `--replay`, repeat this option to turn off several
     #[arg(long, value_name = "CHECK", help_heading = CHECKS)]
     pub(crate) without: Vec<String>,
@@ -198,7 +184,7 @@ impl InjectArgs {
     }
 
     pub(crate) fn is_recovery(&self) -> bool {
-        self.campaign.as_deref() == Some(pasc_inject::RECOVERY)
+        self.campaign.as_deref() == Some(Preset::Recovery.label())
     }
 
     pub(crate) fn happening(&self) -> pasc_inject::Happening {

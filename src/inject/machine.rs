@@ -1,12 +1,11 @@
-//! `pasc inject` on the virtual machine: faults in its memory, in messages and in recoveries.
+//! `pasc inject` on the virtual machine: faults in its memory and its control flow.
 
-use super::mutation;
 use super::print::{LISTED, command, exit_code, failed, in_each_mode, say_outcome, write_reports};
-use crate::cli::inject::{InjectArgs, Level};
+use crate::cli::inject::InjectArgs;
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{aligned, count_grouped, say};
 use pasc_console::target::whole_file;
-use pasc_inject::{Check, MessageReport, Outcome, PRESETS, Report, Settings, Workload, grouped};
+use pasc_inject::{Check, Outcome, PRESETS, Report, Settings, Workload, grouped};
 use pasc_traces::near::did_you_mean;
 use std::time::Instant;
 
@@ -18,17 +17,8 @@ pub(super) fn inject(
     if let Some(fault) = &args.replay {
         return replay(args, workload, without, fault);
     }
-    if args.level == Level::Message {
-        return messages(args, workload, without);
-    }
     let settings = settings(args, without.first().copied())?;
-    if args.is_recovery() {
-        recovery(args, workload, &settings)
-    } else if args.mutate {
-        mutation::mutate(args, workload, &settings)
-    } else {
-        campaign(args, workload, &settings)
-    }
+    campaign(args, workload, &settings)
 }
 
 /// The settings that the options ask for, except for the mode.
@@ -96,53 +86,7 @@ fn campaign(args: &InjectArgs, workload: &Workload, settings: &Settings) -> Resu
     Ok(ended(&reports))
 }
 
-/// Injects faults into snapshots, redo records and the recovery from them.
-fn recovery(args: &InjectArgs, workload: &Workload, settings: &Settings) -> Result<Code, Failed> {
-    let reports = in_each_mode(args, settings, |settings, progress| {
-        let report = pasc_inject::run_recovery(workload, settings, progress)?;
-        say(format!(
-            "{}: {} in snapshots and redo records: {} detected, {} masked, {} latent, {}",
-            report.mode,
-            count_grouped(report.injected, "fault"),
-            grouped(report.counts.trapped),
-            grouped(report.counts.masked),
-            grouped(report.counts.latent),
-            count_grouped(report.counts.sdc, "silent corruption")
-        ));
-        report.sdc_list.iter().take(10).for_each(say);
-        Ok(report)
-    })?;
-    finish(args, &reports)
-}
-
-/// Injects faults into messages in transit.
-fn messages(args: &InjectArgs, workload: &Workload, without: &[Check]) -> Result<Code, Failed> {
-    let mut reports = Vec::new();
-    for &mode in &args.mode {
-        let report = pasc_inject::run_messages(workload, mode, without).map_err(failed)?;
-        say(format!(
-            "{}: {} with {}: {} refused, {} taken for a repeated message, {} trapped, {}",
-            report.mode,
-            count_grouped(report.steps, "message"),
-            count_grouped(report.injected, "fault"),
-            grouped(report.counts.omitted),
-            grouped(report.counts.masked),
-            grouped(report.counts.trapped),
-            count_grouped(report.counts.sdc, "silent corruption")
-        ));
-        report.sdc_list.iter().take(10).for_each(say);
-        reports.push(report);
-    }
-    finish(args, &reports)
-}
-
-fn finish(args: &InjectArgs, reports: &[MessageReport]) -> Result<Code, Failed> {
-    write_reports(args, reports)?;
-    let is_silent = |report: &MessageReport| report.counts.sdc > 0;
-    Ok(exit_code(reports.iter().any(is_silent)))
-}
-
-/// Injects the fault called `name`, into a message or into a recovery.
+/// Injects the fault called `name`.
 fn replay(
     args: &InjectArgs,
     workload: &Workload,
@@ -150,15 +94,6 @@ fn replay(
     name: &str,
 ) -> Result<Code, Failed> {
     let mut is_silent = false;
-    if let Some(damage) = pasc_inject::parse_damage(name) {
-        let damage = damage.map_err(Failed::usage)?;
-        for &mode in &args.mode {
-            let replayed = pasc_inject::replay_recovery(workload, mode, without, damage);
-            let (what, outcome) = replayed.map_err(failed)?;
-            is_silent |= say_outcome(&format!("{}: {what}", mode.label()), outcome);
-        }
-        return Ok(exit_code(is_silent));
-    }
     let fault = pasc_inject::parse_fault(name).map_err(Failed::usage)?;
     if fault.input >= workload.inputs() {
         return Err(Failed::usage(format!(

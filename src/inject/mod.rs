@@ -3,10 +3,7 @@
 
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod attach;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod host;
 mod machine;
-mod mutation;
 mod native;
 mod print;
 mod refuse;
@@ -32,13 +29,6 @@ pub(crate) fn inject(args: &InjectArgs) -> Result<Code, Failed> {
             "unexpected argument `{}`; only `--level run` takes options of `pasc run`",
             extra.display()
         )));
-    }
-    if args.level == Level::Host {
-        refuse::refuse_for_host(args)?;
-        #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-        return host::inject(args);
-        #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
-        return Err(Failed::usage("`--level host` needs Linux on x86-64"));
     }
     match &args.load {
         #[cfg(all(target_os = "linux", target_arch = "x86_64"))]

@@ -8,17 +8,11 @@ use pasc_inject::native::Preset;
 /// What is done, as far as it decides which options mean something.
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 enum Task {
-    /// One fault in the machine, or in a recovery of it, or in the processor.
+    /// One fault in the machine, or in the processor.
     Fault,
-    Damage,
     NativeFault,
-    /// Damage to frames, and to recoveries.
-    Messages,
-    Recovery,
-    /// Faults in the machine without each check, in the whole machine, or in the processor.
-    Mutation,
-    Machine,
-    Native,
+    /// A campaign at either level.
+    Campaign,
     /// Campaigns in the processor that say what their parts are.
     NativeParts,
 }
@@ -29,15 +23,10 @@ impl Task {
         let is_asked_for = |preset: Preset| args.campaign.as_deref() == Some(preset.label());
         let names_parts = || is_asked_for(Preset::Targeted) || is_asked_for(Preset::Full);
         match &args.replay {
-            _ if args.level == Level::Message => Task::Messages,
             Some(_) if is_native => Task::NativeFault,
-            Some(fault) if pasc_inject::parse_damage(fault).is_some() => Task::Damage,
             Some(_) => Task::Fault,
             None if is_native && names_parts() => Task::NativeParts,
-            None if is_native => Task::Native,
-            None if args.is_recovery() => Task::Recovery,
-            None if args.mutate => Task::Mutation,
-            None => Task::Machine,
+            None => Task::Campaign,
         }
     }
 
@@ -48,17 +37,6 @@ impl Task {
                 "--samples",
                 "--only",
                 "--campaign",
-                "--mutate",
-                "--resume",
-                "--report",
-                "--html",
-            ],
-            Task::Damage => &[
-                "--samples",
-                "--only",
-                "--campaign",
-                "--happening",
-                "--mutate",
                 "--resume",
                 "--report",
                 "--html",
@@ -73,33 +51,17 @@ impl Task {
                 "--report",
                 "--html",
             ],
-            Task::Messages => &[
-                "--samples",
-                "--only",
-                "--campaign",
-                "--happening",
-                "--mutate",
-                "--replay",
-                "--resume",
-            ],
-            Task::Recovery => &["--only", "--happening", "--mutate", "--resume"],
-            Task::Mutation => &["--happening"],
             Task::NativeParts => &["--only", "--within", "--code"],
-            Task::Machine | Task::Native => &[],
+            Task::Campaign => &[],
         }
     }
 
     /// What makes them ineffective, and why.
     fn text(self) -> &'static str {
         match self {
-            Task::Fault | Task::Damage | Task::NativeFault => {
-                "`--replay`, which injects a single fault"
-            }
-            Task::Messages => "`--level message`, which injects every fault into every message",
-            Task::Recovery => "`--campaign recovery`, which injects faults into recoveries",
-            Task::Mutation => "`--mutate`, which injects each fault once",
+            Task::Fault | Task::NativeFault => "`--replay`, which injects a single fault",
             Task::NativeParts => "this campaign, which chooses the places itself",
-            Task::Machine | Task::Native => "this level",
+            Task::Campaign => "this level",
         }
     }
 }
@@ -115,67 +77,17 @@ fn is_given(args: &InjectArgs, option: &str) -> bool {
         "--two-cores" => args.two_cores,
         "--campaign" => args.campaign.is_some(),
         "--happening" => args.happening.is_some(),
-        "--mutate" => args.mutate,
         "--without" => !args.without.is_empty(),
         "--replay" => args.replay.is_some(),
         "--binary" => args.binary.is_some(),
         "--resume" => args.resume.is_some(),
         "--report" => args.json.is_some(),
         "--html" => args.html.is_some(),
-        "PROGRAM" => args.file.is_some(),
-        "--trace" => args.trace.is_some(),
         "--upgrade" => args.upgrade.is_some(),
         "--repair" => args.repair.is_some(),
         "--load" => args.load.is_some(),
         other => unreachable!("`{other}` is no option that is refused"),
     }
-}
-
-/// Refuses the options that the host campaign has no use for.
-pub(crate) fn refuse_for_host(args: &InjectArgs) -> Result<(), Failed> {
-    let own_program = "`--level host`, which runs its own program and clients";
-    let unused: [(&[&str], &str, bool); 3] = [
-        (
-            &["PROGRAM", "--trace", "--upgrade", "--load"],
-            own_program,
-            true,
-        ),
-        (
-            &[
-                "--happening",
-                "--repair",
-                "--two-cores",
-                "--batches",
-                "--within",
-                "--code",
-                "--mutate",
-                "--without",
-                "--resume",
-                "--html",
-            ],
-            "`--level host`",
-            true,
-        ),
-        (
-            &["--only", "--report"],
-            Task::Fault.text(),
-            args.replay.is_some(),
-        ),
-    ];
-    if let Some(word) = args.run.words().first() {
-        let name = pasc_job::describe::options::words::name_of(word);
-        return Err(Failed::usage(format!(
-            "`--{name}` has no effect with {own_program}"
-        )));
-    }
-    for (options, cause, applies) in unused {
-        if applies && let Some(option) = options.iter().find(|option| is_given(args, option)) {
-            return Err(Failed::usage(format!(
-                "`{option}` has no effect with {cause}"
-            )));
-        }
-    }
-    Ok(())
 }
 
 /// Refuses the options that the campaign over a whole run has no use for.
@@ -186,7 +98,6 @@ pub(crate) fn refuse_for_run(args: &InjectArgs) -> Result<(), Failed> {
         "--happening",
         "--html",
         "--load",
-        "--mutate",
         "--repair",
         "--replay",
         "--resume",
@@ -218,18 +129,18 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
         options.find(|option| is_given(args, option))
     };
     let is_native = args.level == Level::Native;
-    if is_native && let Some(option) = first(&["--happening", "--mutate", "--without"]) {
+    if is_native && let Some(option) = first(&["--happening", "--without"]) {
         return Err(Failed::usage(format!(
             "`{option}` does not work with `--level native`, which runs the binary as it is"
         )));
     }
     if !is_native && let Some(option) = first(&["--binary", "--within", "--code", "--two-cores"]) {
-        let or_host = if option == "--binary" {
-            ", `host` or `run`"
+        let or_run = if option == "--binary" {
+            " or `run`"
         } else {
             ""
         };
-        let why = format!("`{option}` needs `--level native`{or_host}");
+        let why = format!("`{option}` needs `--level native`{or_run}");
         return Err(Failed::usage(why));
     }
     if args.two_cores
@@ -246,28 +157,16 @@ pub(crate) fn refuse(args: &InjectArgs) -> Result<(), Failed> {
         return Err(Failed::usage("`--within nearby` needs `--only jumps`"));
     }
     let task = Task::of(args);
-    if args.repair.is_some()
-        && (args.is_recovery() || matches!(task, Task::Messages | Task::Damage))
-    {
+    if args.repair.is_some() && args.is_recovery() {
         return Err(Failed::usage(
-            "`--repair` has no effect on faults in messages and recoveries",
-        ));
-    }
-    if args.batches && matches!(task, Task::Messages | Task::Damage) {
-        return Err(Failed::usage(
-            "`--batches` has no effect on faults in messages",
+            "`--repair` has no effect on faults in recoveries",
         ));
     }
     if let Some(option) = first(task.ignores()) {
         let why = format!("`{option}` has no effect with {}", task.text());
         return Err(Failed::usage(why));
     }
-    if args.html.is_some() && matches!(task, Task::Messages | Task::Recovery) {
-        let why = "`--html` does not support faults in messages and recoveries; use `--report`";
-        return Err(Failed::usage(why.to_owned()));
-    }
-    let is_one = matches!(task, Task::Fault | Task::Damage | Task::Messages);
-    if args.without.len() > 1 && !is_one {
+    if args.without.len() > 1 && task != Task::Fault {
         let why =
             "a campaign removes one check at a time; only `--replay` takes several `--without`";
         return Err(Failed::usage(why.to_owned()));

@@ -420,8 +420,12 @@ fn one_of_something_is_not_several() {
     assert!(ran.err.contains("1 input in "), "{}", ran.err);
     let ran = pasc(&["profile", counter, "--trace", &trace]);
     assert!(ran.out.starts_with("1 input, "), "{}", ran.out);
-    let ran = pasc(&["inject", counter, "--trace", &trace, "--level", "message"]);
-    assert!(ran.err.contains("hardened: 1 message with "), "{}", ran.err);
+    let ran = pasc(&["inject", counter, "--trace", &trace, "--samples", "1"]);
+    assert!(
+        ran.err.contains("hardened: injected 1 fault in "),
+        "{}",
+        ran.err
+    );
 }
 
 #[test]

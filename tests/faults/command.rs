@@ -88,26 +88,6 @@ fn options_with_wrong_values_are_refused_and_say_what_is_right() {
             vec!["--replay", "1:0:a.nosuch[0]:flip:1"],
             "does not use this place at step 0",
         ),
-        (
-            vec!["--replay", "recovery:9:0"],
-            "the process can be restarted after 0 to 4 of them",
-        ),
-        (
-            vec!["--replay", "recovery:1:999999999"],
-            " faults to inject into the recovery after 1 inputs",
-        ),
-        (
-            vec!["--replay", "recovery:1"],
-            "is not a fault in a recovery; expected `recovery:INPUTS:NUMBER`",
-        ),
-        (
-            vec!["--level", "message", "--html", "x.html"],
-            "use `--report`",
-        ),
-        (
-            vec!["--campaign", "recovery", "--html", "x.html"],
-            "use `--report`",
-        ),
     ] {
         let ran = inject(&options);
         assert_eq!(ran.code, 2, "{options:?}: {}", ran.err);
@@ -121,20 +101,7 @@ fn options_with_wrong_values_are_refused_and_say_what_is_right() {
 /// Options, and why they are refused together.
 const IN_VAIN: &[(&[&str], &str)] = &[
     (
-        &["--level", "message"],
-        "has no effect with `--level message`, which injects every fault into every message",
-    ),
-    (
-        &["--campaign", "recovery"],
-        "has no effect with `--campaign recovery`",
-    ),
-    (&["--mutate"], "has no effect with `--mutate`"),
-    (
         &["--replay", "1:2:jump:0"],
-        "has no effect with `--replay`, which injects a single fault",
-    ),
-    (
-        &["--replay", "recovery:1:2"],
         "has no effect with `--replay`, which injects a single fault",
     ),
     (
@@ -151,18 +118,14 @@ const IN_VAIN: &[(&[&str], &str)] = &[
 fn an_option_that_would_be_given_in_vain_is_refused() {
     // For each row of the table above, by its place, what has no effect with it.
     for (option, rows) in [
-        (&["--samples", "5"][..], &[0, 3, 4, 5][..]),
-        (&["--only", "register"], &[0, 1, 3, 4, 5, 6]),
-        (&["--within", "interpreter"], &[5, 6]),
-        (&["--code"], &[5, 6]),
-        (&["--campaign", "code"], &[0, 3, 4]),
-        // What would happen by itself counts too.
-        (&["--happening", "once"], &[0, 1, 2, 4]),
-        (&["--mutate"], &[0, 1, 3, 4]),
-        (&["--replay", "1:2:jump:0"], &[0]),
-        (&["--resume", "kept"], &[0, 1, 3, 4, 5]),
-        (&["--report", "x.json"], &[3, 4, 5]),
-        (&["--html", "x.html"], &[3, 4, 5]),
+        (&["--samples", "5"][..], &[0, 1][..]),
+        (&["--only", "register"], &[0, 1, 2]),
+        (&["--within", "interpreter"], &[1, 2]),
+        (&["--code"], &[1, 2]),
+        (&["--campaign", "code"], &[0]),
+        (&["--resume", "kept"], &[0, 1]),
+        (&["--report", "x.json"], &[0, 1]),
+        (&["--html", "x.html"], &[0, 1]),
     ] {
         for row in rows {
             let (with, says) = IN_VAIN[*row];
@@ -172,11 +135,9 @@ fn an_option_that_would_be_given_in_vain_is_refused() {
             assert!(ran.err.contains(&says), "{option:?} {with:?}: {}", ran.err);
         }
     }
-    // What changes no result is no vain wish.
-    for with in [&["--level", "message"][..], &["--samples", "9"]] {
-        let ran = inject(&[&["--seed", "3", "--threads", "1"], with].concat());
-        assert_eq!(ran.code, 0, "{}", ran.err);
-    }
+    // Options that change no result are always accepted.
+    let ran = inject(&["--seed", "3", "--threads", "1", "--samples", "9"]);
+    assert_eq!(ran.code, 0, "{}", ran.err);
 }
 
 #[test]
@@ -312,8 +273,6 @@ on Go(m) {
         "{}",
         ran.err
     );
-    let ran = inject(&["--samples", "30", "--campaign", "recovery"]);
-    assert_eq!(ran.code, 0, "{}", ran.err);
 
     let ran = inject(&["--samples", "200", "--mode", "plain"]);
     let fault = ran

@@ -87,7 +87,6 @@ fn what_is_no_fault_of_this_level_is_refused_with_a_reason() {
         (vec!["--only", "register"], "did you mean `registers`?"),
         (vec!["--campaign", "recover"], "did you mean `recovery`?"),
         (vec!["--without", "bases"], "`--without` does not work with"),
-        (vec!["--mutate"], "`--mutate` does not work with"),
         (
             vec!["--happening", "both"],
             "`--happening` does not work with",

@@ -46,6 +46,6 @@ pub use pasc_vm_probed::probe::{Change, Check, Fault, OldDamage, Place};
 pub use report::{FORMAT, MessageReport, Report, Shown};
 pub use setup::error::CampaignError;
 pub use setup::inputs::{InputError, read_inputs};
-pub use setup::presets::{GROWTH, PRESETS, RECOVERY, preset};
+pub use setup::presets::{GROWTH, PRESETS, preset};
 pub use setup::settings::{Happening, ModeName, Progress, Settings};
 pub use setup::workload::{MOST_STEPS, Workload, WorkloadInput};

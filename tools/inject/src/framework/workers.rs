@@ -16,7 +16,7 @@ pub struct Workers {
     /// How many threads to start; at least 1.
     pub threads: usize,
     /// The size of each thread's stack.
-    pub(crate) stack_bytes: usize,
+    pub stack_bytes: usize,
 }
 
 impl Workers {
@@ -47,11 +47,7 @@ impl Workers {
     /// Each thread calls `start` with its number, and gets the function that runs one block. A thread
     /// gets its blocks in ascending order. No more blocks are begun after an error, or after a result
     /// that `is_enough`.
-    pub(crate) fn run_blocks<
-        T: Send,
-        E: Send + From<WorkerError>,
-        F: FnMut(usize) -> Result<T, E>,
-    >(
+    pub fn run_blocks<T: Send, E: Send + From<WorkerError>, F: FnMut(usize) -> Result<T, E>>(
         self,
         blocks: &mut [Option<T>],
         is_enough: impl Fn(&T) -> bool + Sync,

@@ -19,7 +19,7 @@
 //! | `tracer` | controls that process through ptrace |
 //! | `campaign` | draws faults, injects them and judges the outcomes |
 //! | `attach` | flips bits in a real server while a client checks its answers |
-//! | `host` | flips bits in real nodes outside the lanes, restarts them, and checks what they acknowledged |
+//! | `sandbox` | confines real runs and nodes |
 //! | `command` | flips bits anywhere in a real `pasc run`, and judges its stdout and exit code |
 //! | `simulated` | flips bits in the host's code of simulated nodes, and lets the simulator judge the cluster |
 
@@ -36,13 +36,13 @@ mod child;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod command;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-pub mod host;
-#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 mod names;
+#[cfg(all(target_os = "linux", target_arch = "x86_64"))]
+pub mod sandbox;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
 pub mod simulated;
 #[cfg(all(target_os = "linux", target_arch = "x86_64"))]
-mod tracer;
+pub mod tracer;
 #[cfg(not(all(target_os = "linux", target_arch = "x86_64")))]
 mod unsupported;
 

@@ -6,6 +6,7 @@ mod cases;
 mod cores;
 mod examples;
 mod extensions;
+mod messages;
 mod mutation;
 mod page;
 mod repair;

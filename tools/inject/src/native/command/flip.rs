@@ -2,7 +2,7 @@
 
 use super::process::Process;
 use crate::native::tracer::code::{Decoded, symbol_at};
-use crate::native::tracer::server::{Mapping, mappings_of};
+use crate::native::tracer::server::{Mapping, mappings_of, start_of_stack};
 use crate::native::tracer::tracee::{GENERAL, Registers, general};
 use crate::native::tracer::vector::{self, Vector};
 use nix::sys::ptrace::{self, Options};
@@ -165,7 +165,7 @@ impl<'a> Stopped<'a> {
             Target::Stack => {
                 // The C library keeps its record of any other thread above that thread's stack.
                 let top = if self.thread == self.process.id {
-                    crate::native::host::start_of_stack(self.process.id)
+                    start_of_stack(self.process.id)
                 } else {
                     Some(self.registers.fs_base)
                 };

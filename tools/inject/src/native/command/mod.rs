@@ -14,7 +14,7 @@ pub use part::Part;
 
 use crate::framework::workers::Workers;
 use crate::native::error::NativeError;
-use crate::native::host::{sandbox, system, unconfined};
+use crate::native::sandbox::{self, unconfined};
 use pasc_traces::random::Random;
 use pasc_vm::seeded::mix;
 use process::{Ended, Launcher};
@@ -164,6 +164,6 @@ impl<'s> Worker<'s> {
                 Err(error) => last_miss = error.to_string(),
             }
         }
-        Err(system("stop the run with ptrace")(last_miss))
+        Err(NativeError::system("stop the run with ptrace")(last_miss))
     }
 }

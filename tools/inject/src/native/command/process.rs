@@ -7,7 +7,7 @@
 
 use super::Settings;
 use crate::native::error::NativeError;
-use crate::native::host::{sandbox, system};
+use crate::native::sandbox;
 use nix::errno::Errno;
 use nix::libc;
 use nix::sys::memfd::{MFdFlags, memfd_create};
@@ -146,7 +146,7 @@ impl<'s> Launcher<'s> {
     pub(super) fn new(settings: &'s Settings) -> Result<Launcher<'s>, NativeError> {
         Ok(Launcher {
             settings,
-            filter: sandbox::filter().map_err(system("confine the run"))?,
+            filter: sandbox::filter().map_err(NativeError::system("confine the run"))?,
             output_bytes: MAX_OUTPUT_BYTES,
             processor_seconds: MAX_PROCESSOR_SECONDS,
         })
@@ -168,14 +168,14 @@ impl<'s> Launcher<'s> {
         let file = || {
             memfd_create("pasc", MFdFlags::MFD_CLOEXEC)
                 .map(File::from)
-                .map_err(system("create a file"))
+                .map_err(NativeError::system("create a file"))
         };
         let files = [file()?, file()?];
         let child = self.spawn(&files).map_err(|error| {
             NativeError::Executable(self.settings.executable.display().to_string(), error.kind())
         })?;
         self.follow(child, files, part, meanwhile)
-            .map_err(system("follow the run"))
+            .map_err(NativeError::system("follow the run"))
     }
 
     fn spawn(&self, [stdout, stderr]: &[File; 2]) -> io::Result<Child> {

@@ -3,7 +3,7 @@
 
 pub(crate) mod code;
 pub(crate) mod run;
-pub(crate) mod server;
-pub(crate) mod tracee;
+pub mod server;
+pub mod tracee;
 pub(crate) mod vector;
-pub(crate) mod watchdog;
+pub mod watchdog;

@@ -31,13 +31,13 @@ const AT_NULL: u64 = 0;
 
 /// A piece of a process's memory.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub(crate) struct Mapping {
-    pub(crate) start: u64,
-    pub(crate) end: u64,
-    pub(crate) offset: u64,
-    pub(crate) writes: bool,
-    pub(crate) executes: bool,
-    pub(crate) name: String,
+pub struct Mapping {
+    pub start: u64,
+    pub end: u64,
+    pub offset: u64,
+    pub writes: bool,
+    pub executes: bool,
+    pub name: String,
 }
 
 impl Mapping {
@@ -325,7 +325,14 @@ pub(crate) fn mappings(tracee: &Tracee) -> Result<Vec<Mapping>, NativeError> {
     mappings_of(tracee.pid())
 }
 
-pub(crate) fn mappings_of(process: nix::unistd::Pid) -> Result<Vec<Mapping>, NativeError> {
+/// Where the stack of the main thread begins.
+pub fn start_of_stack(process: nix::unistd::Pid) -> Option<u64> {
+    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
+    // This is field 28, and the name in parentheses is field 2.
+    stat.rsplit(") ").next()?.split(' ').nth(25)?.parse().ok()
+}
+
+pub fn mappings_of(process: nix::unistd::Pid) -> Result<Vec<Mapping>, NativeError> {
     let path = format!("/proc/{process}/maps");
     let text = std::fs::read_to_string(path).map_err(|why| lost(why.to_string()))?;
     let mapping = |line: &str| {

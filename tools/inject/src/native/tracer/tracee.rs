@@ -1,6 +1,6 @@
 //! A process under ptrace: where it stands, how it goes on, how it is copied.
 //!
-//! A [`Tracee`] is killed when it is dropped. All calls must come from the thread that made it.
+//! A `Tracee` is killed when it is dropped. All calls must come from the thread that made it.
 
 use crate::native::child::protocol::{COPY, FORK};
 use nix::errno::Errno;
@@ -10,16 +10,16 @@ use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
 use std::ffi::c_void;
 
-pub(crate) type Registers = libc::user_regs_struct;
+pub type Registers = libc::user_regs_struct;
 
 /// The general registers.
-pub(crate) const GENERAL: [&str; 16] = [
+pub const GENERAL: [&str; 16] = [
     "rax", "rbx", "rcx", "rdx", "rsi", "rdi", "rbp", "rsp", "r8", "r9", "r10", "r11", "r12", "r13",
     "r14", "r15",
 ];
 
 /// A general register by its place in [`GENERAL`].
-pub(crate) fn general(registers: &mut Registers, register: u8) -> &mut u64 {
+pub fn general(registers: &mut Registers, register: u8) -> &mut u64 {
     match register {
         0 => &mut registers.rax,
         1 => &mut registers.rbx,
@@ -45,19 +45,19 @@ const EVENT_STOP: i32 = 128;
 /// The debug registers within the kernel's record of a process.
 const DEBUG: usize = std::mem::offset_of!(libc::user, u_debugreg);
 /// The debug register that says which breakpoints there are; bit 0 is an instruction at the first.
-pub(crate) const CONTROL: usize = 7;
+pub const CONTROL: usize = 7;
 /// The debug register whose low bits say which breakpoints were hit.
-pub(crate) const STATUS: usize = 6;
+pub const STATUS: usize = 6;
 
 fn debug_offset(register: usize) -> *mut c_void {
     (DEBUG + register * size_of::<u64>()) as *mut c_void
 }
 
-pub(crate) fn debug_register(thread: Pid, register: usize) -> Result<u64, Errno> {
+pub fn debug_register(thread: Pid, register: usize) -> Result<u64, Errno> {
     ptrace::read_user(thread, debug_offset(register)).map(i64::cast_unsigned)
 }
 
-pub(crate) fn set_debug_register(thread: Pid, register: usize, value: u64) -> Result<(), Errno> {
+pub fn set_debug_register(thread: Pid, register: usize, value: u64) -> Result<(), Errno> {
     ptrace::write_user(thread, debug_offset(register), value as i64)
 }
 

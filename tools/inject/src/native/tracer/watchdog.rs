@@ -73,7 +73,7 @@ pub(crate) fn with_watchdog<T>(watches: &[Watch], work: impl FnOnce() -> T) -> T
 }
 
 /// The processor time of a process so far, in hundredths of a second.
-pub(crate) fn ticks(pid: Pid) -> u64 {
+pub fn ticks(pid: Pid) -> u64 {
     let stat = std::fs::read_to_string(format!("/proc/{pid}/stat")).unwrap_or_default();
     // The name in parentheses may hold blanks; after it, user and system time are fields 11 and 12.
     let after = stat.rsplit(')').next().unwrap_or_default();

@@ -3,11 +3,11 @@
 //!
 //! No two runs of a real process are quite the same. The draws are made so that a small difference changes few of them.
 
-use super::calls::Call;
 use super::fault::{Activity, Ending, Flip, Moment, Place, Schedule};
 use super::memory::{Area, Layout, Snapshot};
 use super::report::Target;
-use crate::native::tracer::tracee::{GENERAL, Registers, general};
+use pasc_inject::native::sandbox::Call;
+use pasc_inject::native::tracer::tracee::{GENERAL, Registers, general};
 use pasc_traces::random::Random;
 use pasc_vm::seeded::mix;
 use std::collections::{BTreeMap, BTreeSet};

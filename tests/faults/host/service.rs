@@ -14,13 +14,13 @@ const DATA: &str = "data/n11/";
 pub(super) type Files = Vec<(String, Vec<u8>)>;
 
 /// Without a recent log, a member that is behind must copy the state.
-pub(super) fn first_files(mode: &str, client_port: u16, node_port: u16) -> Files {
+pub(super) fn first_files(client_port: u16, node_port: u16) -> Files {
     let cluster = format!(
         r#"name = "campaign"
         nodes = {{ directory = "data", port = {node_port}, scrub = "0s", scrub_files = "0s" }}
         http = {{ listen = "127.0.0.1:{{n+{}}}" }}
         process = [
-            {{ name = "store", program = "{PROGRAM}", mode = "{mode}", replicated = true, count = 3, node = "n{{n}}{{n}}" }},
+            {{ name = "store", program = "{PROGRAM}", replicated = true, count = 3, node = "n{{n}}{{n}}" }},
             {{ name = "store-paxos", params = {{ recent_bytes = 0 }} }},
         ]"#,
         client_port - 1

@@ -3,11 +3,11 @@
 //! Large allocations are left out. They hold the copies of the state, the lanes' memory and buffers that are mostly empty.
 
 use super::fault::Place;
-use crate::native::tracer::server::{Mapping, mappings_of};
-use crate::native::tracer::tracee::Registers;
 use nix::errno::Errno;
 use nix::sys::uio::{RemoteIoVec, process_vm_readv, process_vm_writev};
 use nix::unistd::Pid;
+use pasc_inject::native::tracer::server::{Mapping, mappings_of, start_of_stack};
+use pasc_inject::native::tracer::tracee::Registers;
 use std::io::{IoSlice, IoSliceMut};
 use std::ops::Range;
 
@@ -28,12 +28,6 @@ pub(super) struct Layout {
     process: Pid,
     mappings: Vec<Mapping>,
     stack: Range<u64>,
-}
-
-pub(crate) fn start_of_stack(process: Pid) -> Option<u64> {
-    let stat = std::fs::read_to_string(format!("/proc/{process}/stat")).ok()?;
-    // This is field 28, and the name in parentheses is field 2.
-    stat.rsplit(") ").next()?.split(' ').nth(25)?.parse().ok()
 }
 
 impl Layout {

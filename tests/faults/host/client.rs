@@ -1,6 +1,6 @@
 //! The client of a run. It gives every write a new key, remembers which writes were acknowledged, and checks every answer.
 
-use super::PATIENCE;
+use super::campaign::PATIENCE;
 use super::cluster::{CLIENT_PORT, NODE_PORT, Server};
 use super::report::Outcome;
 use super::slots::Slot;

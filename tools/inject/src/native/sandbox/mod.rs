@@ -1,11 +1,16 @@
-//! Confines the nodes under test, because a flipped register can turn any system call into another.
+//! Confines the processes under test, because a flipped register can turn any system call into another.
 //!
 //! Each worker thread has its own network, and sees all files as read-only, except for a small file system in memory.
-//! Its nodes inherit that. They also have no privileges and limited memory, and cannot start or signal other processes.
+//! Its processes inherit that. They also have no privileges and limited memory, and cannot start or signal others.
 
 #![allow(unsafe_code, reason = "these system calls have no safe interface")]
 
-use super::calls::CALLS;
+mod calls;
+
+pub use calls::Call;
+
+use crate::native::error::NativeError;
+use calls::CALLS;
 use nix::errno::Errno;
 use nix::sched::{CloneFlags, unshare};
 use nix::sys::personality::{self, Persona};
@@ -27,13 +32,13 @@ const DIRECTORY: &CStr = c"/dev/shm";
 const DIRECTORY_OPTIONS: &CStr = c"size=256m,nr_inodes=4k";
 const MAX_ADDRESS_SPACE: u64 = 4 << 30;
 const MAX_DATA: u64 = 512 << 20;
-/// Stands for a node's process id in the filter, which is built before the id is known.
+/// Stands for a process's id in the filter, which is built before the id is known.
 const OWN_ID: u32 = 0x7fed_cba9;
 /// The commands of `fcntl` that direct signals at another process.
 const SET_OWNER: [u64; 2] = [8, 15];
 
-/// The only directory in which a worker and its nodes can write.
-pub(crate) fn directory() -> &'static Path {
+/// The only directory in which a worker and its processes can write.
+pub fn directory() -> &'static Path {
     Path::new(DIRECTORY.to_str().unwrap_or_default())
 }
 
@@ -76,13 +81,19 @@ pub(crate) fn enter_read_only() -> io::Result<()> {
     Ok(())
 }
 
-/// Like [`enter_read_only`], with a writable [`directory`] and a loopback interface.
-pub(crate) fn enter() -> io::Result<()> {
+/// Like `enter_read_only`, with a writable [`directory`] and a loopback interface.
+pub fn enter() -> io::Result<()> {
     enter_read_only()?;
     let (kind, options) = (c"tmpfs".as_ptr(), DIRECTORY_OPTIONS.as_ptr().cast());
     // SAFETY: all four strings end with a zero.
     Errno::result(unsafe { libc::mount(kind, DIRECTORY.as_ptr(), kind, 0, options) })?;
     start_loopback()
+}
+
+/// Explains why a thread could not enter its sandbox.
+pub fn unconfined(error: io::Error) -> NativeError {
+    let advice = "this needs Linux 5.12 and either root or user namespaces; in a container, add `--privileged`";
+    NativeError::system("confine the processes under test")(format!("{error}; {advice}"))
 }
 
 fn start_loopback() -> io::Result<()> {
@@ -100,7 +111,7 @@ fn start_loopback() -> io::Result<()> {
 }
 
 /// Confines the process that a command starts. It ends with the calling thread, and its addresses are not randomised.
-pub(crate) fn confine(command: &mut Command, filter: &BpfProgram) {
+pub fn confine(command: &mut Command, filter: &BpfProgram) {
     let mut filter = filter.clone();
     let restrict = move || {
         setrlimit(Resource::RLIMIT_AS, MAX_ADDRESS_SPACE, MAX_ADDRESS_SPACE)?;
@@ -129,7 +140,7 @@ pub(crate) fn confine(command: &mut Command, filter: &BpfProgram) {
 }
 
 /// Other calls fail with `ENOSYS`. That also makes the C library start threads with `clone`, whose flags a filter can see.
-pub(crate) fn filter() -> Result<BpfProgram, BackendError> {
+pub fn filter() -> Result<BpfProgram, BackendError> {
     let rules = CALLS
         .iter()
         .map(|call| Ok((call.number, rules(call.number)?)));

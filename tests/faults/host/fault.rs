@@ -1,7 +1,7 @@
 //! A fault of the host campaign, and its text, which reports print and `--replay` reads.
 
-use super::calls::Call;
-use crate::native::tracer::tracee::GENERAL;
+use pasc_inject::native::sandbox::Call;
+use pasc_inject::native::tracer::tracee::GENERAL;
 use std::fmt;
 use std::str::FromStr;
 
@@ -124,7 +124,7 @@ pub(super) struct Flip {
 
 /// One flipped bit, with the run around it. Its text looks like `20:write:log:fdatasync:2:after:rax:3:kill`.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct Fault {
+pub(super) struct Fault {
     pub(super) schedule: Schedule,
     pub(super) flip: Flip,
 }

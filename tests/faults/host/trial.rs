@@ -3,21 +3,22 @@
 //! Like a supervisor, it restarts a node that has exited. Like a client, it retries until the nodes have been idle for [`PATIENCE`].
 
 use super::activity::{self, pause, wait_until};
+use super::campaign::PATIENCE;
 use super::client::{Client, Interrupted};
 use super::cluster::{Cluster, NAMES, Scrubbing, Server};
+use super::draw;
 use super::fault::{Activity, Ending, Fault, Flip, Moment, Place, Schedule};
 use super::memory::{Area, Layout};
 use super::report::{Outcome, Run, Target};
 use super::slots::Slot;
 use super::threads::{WATCHPOINTS, first_used, follow};
-use super::{PATIENCE, draw};
-use crate::native::error::NativeError;
-use crate::native::tracer::tracee::Registers;
 use nix::sys::ptrace;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::WaitStatus;
 use nix::unistd::Pid;
 use pasc_host::log_marks::{DIVERGED, RESTARTING};
+use pasc_inject::native::NativeError;
+use pasc_inject::native::tracer::tracee::Registers;
 use pasc_traces::random::Random;
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;

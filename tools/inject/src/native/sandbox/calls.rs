@@ -1,10 +1,10 @@
-//! The system calls that a node under test may make. The sandbox refuses all others, and limits the arguments of some.
+//! The system calls that a process under test may make. The sandbox refuses all others, and limits the arguments of some.
 
 /// A system call, and how many arguments it reads.
-pub(super) struct Call {
-    pub(super) number: i64,
+pub struct Call {
+    pub number: i64,
     constant: &'static str,
-    pub(super) arguments: usize,
+    pub arguments: usize,
 }
 
 macro_rules! calls {
@@ -35,15 +35,15 @@ pub(super) const CALLS: &[Call] = calls! {
 };
 
 impl Call {
-    pub(super) fn numbered(number: i64) -> Option<&'static Call> {
+    pub fn numbered(number: i64) -> Option<&'static Call> {
         CALLS.iter().find(|call| call.number == number)
     }
 
-    pub(super) fn named(name: &str) -> Option<&'static Call> {
+    pub fn named(name: &str) -> Option<&'static Call> {
         CALLS.iter().find(|call| call.name() == name)
     }
 
-    pub(super) fn name(&self) -> &'static str {
+    pub fn name(&self) -> &'static str {
         self.constant.trim_start_matches("SYS_")
     }
 }

@@ -5,17 +5,17 @@
 
 #![allow(unsafe_code, reason = "`tgkill` has no safe interface")]
 
-use super::calls::Call;
 use super::cluster::Process;
 use super::fault::Moment;
-use crate::native::tracer::tracee::{
-    CONTROL, Registers, STATUS, debug_register, set_debug_register,
-};
 use nix::errno::Errno;
 use nix::sys::ptrace::{self, Options};
 use nix::sys::signal::Signal;
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
+use pasc_inject::native::sandbox::Call;
+use pasc_inject::native::tracer::tracee::{
+    CONTROL, Registers, STATUS, debug_register, set_debug_register,
+};
 use std::collections::{BTreeMap, HashMap};
 use std::fs;
 use std::ops::ControlFlow;

@@ -4,41 +4,22 @@
 //! makes; these are the moments at which faults happen. A seed gives mostly the same faults, but threads and the allocator
 //! do not repeat exactly.
 
-mod activity;
-mod calls;
-mod client;
-mod cluster;
-mod draw;
-mod fault;
-mod memory;
-mod report;
-pub(crate) mod sandbox;
-mod service;
-mod slots;
-mod threads;
-mod trial;
-
-pub use fault::Fault;
-pub(crate) use memory::start_of_stack;
-pub use report::{Outcome, Report, Run, Target};
-
-use crate::ModeName;
-use crate::framework::workers::Workers;
-use crate::native::error::NativeError;
-use cluster::Server;
-use draw::Survey;
-use fault::Activity;
+use super::cluster::Server;
+use super::draw::{self, Survey};
+use super::fault::{Activity, Fault};
+use super::report::{Report, Run};
+use super::slots::{Slot, Slots};
+use super::trial::{self, Choice};
+use pasc_inject::framework::workers::Workers;
+use pasc_inject::native::NativeError;
+use pasc_inject::native::sandbox::{self, unconfined};
 use pasc_traces::random::Random;
 use pasc_vm::seeded::mix;
-use slots::{Slot, Slots};
-use std::fmt::Display;
 use std::path::PathBuf;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
-use trial::Choice;
 
 /// A node that neither answers nor exits for this long hangs for good. Its watchdog needs about ten seconds.
-const PATIENCE: Duration = Duration::from_secs(45);
+pub(super) const PATIENCE: Duration = Duration::from_secs(45);
 /// How many runs may be waiting, besides those that are busy.
 const MAX_WAITING: usize = 64;
 /// How many runs in a row may end without a fault.
@@ -47,26 +28,22 @@ const WORKER_STACK_BYTES: usize = 1 << 20;
 
 /// Which nodes to test.
 #[derive(Clone, Debug)]
-pub struct Settings {
+pub(super) struct Settings {
     /// The `pasc` executable under test, as an absolute path.
-    pub executable: PathBuf,
-    /// The mode of the nodes' processes.
-    pub mode: ModeName,
+    pub(super) executable: PathBuf,
     /// Whether the node is one of three, or alone.
-    pub is_member: bool,
+    pub(super) is_member: bool,
     /// Whether the three are a replicated service, which is hit during deploys, copies and healing.
-    pub is_service: bool,
-    /// The only target to hit.
-    pub only: Option<Target>,
+    pub(super) is_service: bool,
     /// The seed for drawing faults.
-    pub seed: u64,
+    pub(super) seed: u64,
     /// How many runs may be busy at once.
-    pub threads: usize,
+    pub(super) threads: usize,
 }
 
 impl Settings {
     /// How many nodes each run has.
-    pub fn nodes(&self) -> usize {
+    pub(super) fn nodes(&self) -> usize {
         if self.is_member || self.is_service {
             3
         } else {
@@ -75,14 +52,8 @@ impl Settings {
     }
 }
 
-/// Injects `samples` faults, and tells `progress` how many are done.
-///
-/// Unless the user is root, this moves the process into a new user namespace, for which it must have only one thread.
-pub fn run(
-    settings: &Settings,
-    samples: usize,
-    progress: &(dyn Fn(u64) + Sync),
-) -> Result<Report, NativeError> {
+/// Injects `samples` faults. The process must be root, at least in its user namespace.
+pub(super) fn run(settings: &Settings, samples: usize) -> Result<Report, NativeError> {
     let server = prepare(settings)?;
     let activities = Vec::from_iter(
         Activity::ALL
@@ -94,44 +65,37 @@ pub fn run(
         Ok((activity, trial::survey(&server, &slot.take(), activity)?))
     })?;
     let survey = Survey::from_iter(survey);
-    let (done, missed) = (AtomicU64::new(0), AtomicU64::new(0));
     let runs = in_sandboxes(settings, samples, |index, slots| {
         let mut random = Random(mix(settings.seed) ^ mix(!(index as u64)));
-        let target = settings
-            .only
-            .unwrap_or_else(|| draw::target(settings.is_service, &mut random));
+        let target = draw::target(settings.is_service, &mut random);
         let run = until_hit(slots, |slot| {
             let mut random = Random(random.word());
-            let run = match draw::schedule(&survey, target, &mut random) {
+            match draw::schedule(&survey, target, &mut random) {
                 Some(schedule) => {
-                    trial::inject(&server, slot, schedule, Choice::Drawn(target, random))?
+                    trial::inject(&server, slot, schedule, Choice::Drawn(target, random))
                 }
-                None => None,
-            };
-            missed.fetch_add(run.is_none().into(), Ordering::Relaxed);
-            Ok(run)
+                None => Ok(None),
+            }
         })?;
-        progress(done.fetch_add(1, Ordering::Relaxed) + 1);
         let why = || {
             NativeError::NoFault(format!(
                 "the node has nothing to hit in `{}`",
                 target.name()
             ))
         };
-        Ok((target, run.ok_or_else(why)?))
+        run.ok_or_else(why)
     })?;
-    let missed = missed.into_inner();
-    Ok(Report { runs, missed })
+    Ok(Report { runs })
 }
 
-/// Injects one fault, in each of `times` runs. The remark on [`run`] applies.
-pub fn replay(settings: &Settings, fault: &Fault, times: usize) -> Result<Vec<Run>, NativeError> {
+/// Injects one fault. The remark on [`run`] applies.
+pub(super) fn replay(settings: &Settings, fault: &Fault) -> Result<Run, NativeError> {
     let settings = &Settings {
         is_service: fault.schedule.activity.is_of_service(),
         ..settings.clone()
     };
     let server = prepare(settings)?;
-    in_sandboxes(settings, times, |_, slots| {
+    let mut runs = in_sandboxes(settings, 1, |_, slots| {
         let inject = |slot: &Slot| {
             trial::inject(
                 &server,
@@ -145,11 +109,11 @@ pub fn replay(settings: &Settings, fault: &Fault, times: usize) -> Result<Vec<Ru
                 "the node never reaches the moment or place of `{fault}`"
             ))
         })
-    })
+    })?;
+    Ok(runs.remove(0))
 }
 
 fn prepare(settings: &Settings) -> Result<Server<'_>, NativeError> {
-    sandbox::become_owner().map_err(unconfined)?;
     let build = |_, slots: &Slots| match settings.is_service {
         true => trial::found_service(Server::build(settings)?, &slots.take()),
         false => Server::build(settings),
@@ -183,13 +147,4 @@ fn in_sandboxes<T: Send>(
     };
     workers.run_blocks(&mut results, |_| false, start)?;
     Ok(results.into_iter().flatten().collect())
-}
-
-pub(crate) fn unconfined(error: std::io::Error) -> NativeError {
-    let advice = "this needs Linux 5.12 and either root or user namespaces; in a container, add `--privileged`";
-    system("confine the processes under test")(format!("{error}; {advice}"))
-}
-
-pub(crate) fn system<E: Display>(what: &'static str) -> impl Fn(E) -> NativeError {
-    move |error| NativeError::System(what, error.to_string())
 }

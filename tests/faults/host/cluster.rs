@@ -1,15 +1,15 @@
 //! The nodes of one run: their files, and starting and stopping them. The first node is the one that faults hit.
 
+use super::campaign::Settings;
 use super::fault::Activity;
-use super::sandbox;
 use super::service::{self, Files};
 use super::slots::Slot;
-use super::{Settings, system};
-use crate::native::error::NativeError;
-use crate::native::tracer::watchdog::ticks;
 use nix::sys::signal::{Signal, kill};
 use nix::sys::wait::{WaitPidFlag, WaitStatus, waitpid};
 use nix::unistd::Pid;
+use pasc_inject::native::NativeError;
+use pasc_inject::native::sandbox;
+use pasc_inject::native::tracer::watchdog::ticks;
 use seccompiler::BpfProgram;
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -43,9 +43,10 @@ impl<'s> Server<'s> {
     pub(super) fn build(settings: &'s Settings) -> Result<Server<'s>, NativeError> {
         let mut server = Server {
             settings,
-            filter: sandbox::filter().map_err(system("build a filter for system calls"))?,
+            filter: sandbox::filter()
+                .map_err(NativeError::system("build a filter for system calls"))?,
             program: Vec::new(),
-            files: service::first_files(settings.mode.label(), CLIENT_PORT, NODE_PORT),
+            files: service::first_files(CLIENT_PORT, NODE_PORT),
             writes: BTreeSet::new(),
         };
         reset_directory(&[("store.pasc", SOURCE.as_bytes())])?;
@@ -60,8 +61,8 @@ impl<'s> Server<'s> {
 
     /// Makes later runs start from the files that the last one has left.
     pub(super) fn keep_files(&mut self) -> Result<(), NativeError> {
-        self.files =
-            service::read_files(&path(""), "").map_err(system("read the files of the service"))?;
+        self.files = service::read_files(&path(""), "")
+            .map_err(NativeError::system("read the files of the service"))?;
         Ok(())
     }
 
@@ -112,7 +113,7 @@ fn reset_directory(files: &[(&str, &[u8])]) -> Result<(), NativeError> {
                 .and_then(|()| fs::write(path(name), bytes))
         })
     };
-    reset().map_err(system("prepare a directory"))
+    reset().map_err(NativeError::system("prepare a directory"))
 }
 
 /// What a process has printed, except for its routine messages.
@@ -204,7 +205,7 @@ impl<'s> Cluster<'s> {
         scrubbing: Scrubbing,
         activity: Activity,
     ) -> Result<Cluster<'s>, NativeError> {
-        let (count, mode) = (server.settings.nodes(), server.settings.mode.label());
+        let count = server.settings.nodes();
         let file = format!(
             r#"name = "campaign"
             nodes = {{ directory = "data", port = {NODE_PORT}, scrub = "0s", scrub_files = "0s" }}
@@ -212,7 +213,6 @@ impl<'s> Cluster<'s> {
             [[process]]
             name = "store"
             program = "{PROGRAM}"
-            mode = "{mode}"
             count = {count}
             address = "s{{n}}"
             node = "n{{n}}{{n}}"
