@@ -9,6 +9,8 @@ use pasc_host::process::Hosted;
 use pasc_host::timers::Timers;
 use pasc_vm::process::{Batch, Input};
 
+pub(crate) const OUTCOME: Damaged = Damaged("the outcome of a handler");
+
 pub enum Instance {
     Ordinary(Hosted),
     Replica {
@@ -64,6 +66,16 @@ impl Instance {
                     Err(damaged) => End::Stopped(damaged.to_string()),
                 }
             }
+        }
+    }
+
+    /// Checks the caller's idea of whether the last input was handled. A replica's [`End`] exists only once, but its second pass knows too.
+    pub(crate) fn confirm_handled(&self, is_handled: bool) -> Result<(), Damaged> {
+        match self {
+            Instance::Replica {
+                machine, replica, ..
+            } if replica.has_accepted(machine) != is_handled => Err(OUTCOME),
+            _ => Ok(()),
         }
     }
 

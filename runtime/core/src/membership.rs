@@ -434,7 +434,7 @@ impl Membership {
                 DiskState::EmptyDirectory,
                 self.system.random(),
             );
-            self.change(|identity| *identity = fresh)?;
+            self.change(|identity| identity.clone_from(&fresh))?;
         }
         self.report = Some(report);
         Ok(())
@@ -499,6 +499,7 @@ impl Membership {
             };
         }
         let (founders, voters) = (identity.count_founders(&self.voters), self.voters.len());
+        let mut settles = false;
         if 2 * founders > voters {
             let since = *self.majority_since.get_or_insert(self.system.uptime());
             let has_waited = match self.bootstraps {
@@ -525,11 +526,20 @@ impl Membership {
                             .is_ok_and(|is_provisional| is_provisional),
                     "an empty node founds a cluster although another one claims it"
                 );
-                identity.settle();
+                settles = true;
             }
         }
-        identity.is_disputed &= self.is_listening() || self.winning_rivals.is_some();
-        let has_changed = self.change(|own| *own = identity)?;
+        let stays_disputed = self.is_listening() || self.winning_rivals.is_some();
+        // The copy above has no checksum, so it only decides whether to settle.
+        let has_changed = self.change(|own| {
+            if let Some(other) = other {
+                own.meet(other);
+            }
+            if settles {
+                own.settle();
+            }
+            own.is_disputed &= stays_disputed;
+        })?;
         let was_choosing = !self.roll_call.is_over();
         if other.is_some() || !self.is_listening() {
             self.roll_call = RollCall::default();
@@ -552,10 +562,9 @@ impl Membership {
         2 * (recent.count() + 1) > self.voters.len()
     }
 
-    fn change(&mut self, edit: impl FnOnce(&mut Identity)) -> Result<bool, Damaged> {
+    fn change(&mut self, edit: impl FnMut(&mut Identity)) -> Result<bool, Damaged> {
         let before = self.identity.get()?.clone();
-        self.identity.update(edit)?;
-        let identity = self.identity.get()?;
+        let identity = self.identity.change(edit)?;
         if *identity == before {
             return Ok(false);
         }
@@ -588,6 +597,10 @@ impl Membership {
 
     pub(crate) fn note_added(&mut self, node: &str) {
         self.added.insert(node.to_owned());
+    }
+
+    pub(crate) fn was_added(&self, node: &str) -> bool {
+        self.added.contains(node)
     }
 
     pub fn is_voter(&self, node: &str) -> bool {

@@ -54,7 +54,7 @@ pub struct Resident {
 }
 
 /// Another node.
-#[derive(Clone, Hash)]
+#[derive(Clone, PartialEq, Eq, Hash)]
 pub struct Peer {
     pub name: String,
     pub processes: Vec<String>,

@@ -51,23 +51,22 @@ impl<T: Hash> Guarded<T> {
         }
     }
 
-    /// Changes the value. It is checked first, so that old damage does not get a valid checksum.
-    pub fn update<R>(&mut self, change: impl FnOnce(&mut T) -> R) -> Result<R, Damaged> {
-        self.get()?;
-        let result = change(&mut self.value);
-        self.checksum = checksum(&self.value);
-        Ok(result)
-    }
-
-    /// Like [`Guarded::update`], but also applies the change to a copy, and takes the new checksum from that copy. So a fault during
-    /// the change is detected too. The change must be repeatable. Returns the new value.
+    /// Changes the value, and returns it. The change must be repeatable.
+    ///
+    /// A checksum of the changed value would also vouch for a fault during the change. So the new checksum comes from a copy that is
+    /// checked first and then changed in the same way. There is no other way to change the value.
     pub fn change(&mut self, mut change: impl FnMut(&mut T)) -> Result<&T, Damaged>
     where
         T: Clone,
     {
         let mut copy = self.clone();
-        copy.update(&mut change)?;
-        self.checksum = black_box(&copy).checksum;
+        if let Err(damaged) = copy.get() {
+            // If only the copy is damaged, the unchanged value must not pass for the new one.
+            self.checksum = !checksum(&self.value);
+            return Err(damaged);
+        }
+        change(&mut copy.value);
+        self.checksum = checksum(black_box(&copy.value));
         change(black_box(&mut self.value));
         self.get()
     }
@@ -150,14 +149,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_flipped_bit_is_noticed_and_an_update_does_not_hide_it() {
+    fn every_flipped_bit_is_noticed_and_a_change_does_not_hide_it() {
         for bit in 0..192 {
             let mut guarded = Guarded::new("the pair", [7u64, 0]);
-            assert_eq!(guarded.update(|pair| pair[0] += 1), Ok(()));
-            assert_eq!(guarded.get(), Ok(&[8, 0]));
+            assert_eq!(guarded.change(|pair| pair[0] += 1), Ok(&[8, 0]));
             let word = guarded.value.get_mut(bit / 64);
             *word.unwrap_or(&mut guarded.checksum) ^= 1 << (bit % 64);
-            assert!(guarded.update(|pair| pair[0] += 1).is_err());
+            assert!(guarded.change(|pair| pair[0] += 1).is_err());
             assert_eq!(guarded.get(), Err(Damaged("the pair")));
         }
     }

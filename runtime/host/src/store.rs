@@ -296,9 +296,9 @@ impl<D: Disk> Store<D> {
         let file = header.file;
         let bytes = header.to_bytes()?;
         let name = name(file);
-        let previous = self
-            .checksum
-            .update(|checksum| std::mem::replace(checksum, crc_at_end(&bytes)))?;
+        let previous = *self.checksum.get()?;
+        self.checksum
+            .change(|checksum| *checksum = crc_at_end(&bytes))?;
         let is_right = |(parsed, _): (Header, usize)| {
             self.header.get() == Ok(&parsed)
                 && self.epochs.get() == Ok(&parsed.epochs)

@@ -31,7 +31,7 @@ impl Page {
 #[derive(Debug)]
 pub(crate) struct Problem(Box<Guarded<Fields>>);
 
-#[derive(PartialEq, Hash, Debug)]
+#[derive(Clone, PartialEq, Hash, Debug)]
 struct Fields {
     status: StatusCode,
     header: Option<(HeaderName, &'static str)>,
@@ -109,12 +109,13 @@ impl Problem {
     }
 
     pub(crate) fn with(self, name: &str, value: impl Into<Json>) -> Problem {
-        self.change(|fields| fields.members[name] = value.into())
+        let value = value.into();
+        self.change(|fields| fields.members[name] = value.clone())
     }
 
-    fn change(mut self, change: impl FnOnce(&mut Fields)) -> Problem {
+    fn change(mut self, change: impl FnMut(&mut Fields)) -> Problem {
         // A damaged problem stays damaged, and `page` reports it.
-        let _ = self.0.update(change);
+        let _ = self.0.change(change);
         self
     }
 

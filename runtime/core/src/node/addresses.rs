@@ -14,7 +14,7 @@
 use super::{Core, Driver};
 use crate::settings::Peer;
 use crate::system::Level;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, both, twice};
 use pasc_host::seeking::{Request, Sighting};
 use std::collections::BTreeMap;
 
@@ -130,6 +130,16 @@ impl Core {
 
     fn follow_address(&mut self, driver: &mut impl Driver, node: &str) -> Result<(), Damaged> {
         self.follow_whereabouts(driver, node)?;
+        let places = twice("the address of a peer", |_| self.new_place(driver, node))?;
+        let [Some(first), Some(second)] = places else {
+            return Ok(());
+        };
+        let peers = both(|_| self.addresses[node].peer.clone());
+        self.link_peer(driver, [(&peers[0], &first), (&peers[1], &second)])
+    }
+
+    /// The address that the link to a node should have, unless it stays as it is.
+    fn new_place(&self, driver: &impl Driver, node: &str) -> Result<Option<String>, Damaged> {
         let known = &self.addresses[node];
         let now = self.system.uptime();
         let trial = known.trial.as_ref();
@@ -139,17 +149,16 @@ impl Core {
             Whereabouts::SoughtAtFormer { .. } | Whereabouts::Back => known.listed.as_deref(),
         };
         let Some(wanted) = running.map(|(place, _)| place.as_str()).or(expected) else {
-            return Ok(());
+            return Ok(None);
         };
         let link = self.find_link(node.as_bytes());
         let stays = self.found_place(driver, node).is_some_and(|found| {
             self.is_voter(known) || trial.is_some_and(|(tried, _)| *tried == found)
         });
         if stays || link.and_then(|link| driver.place(link)).as_deref() == Some(wanted) {
-            return Ok(());
+            return Ok(None);
         }
-        let (peer, wanted) = (known.peer.clone(), wanted.to_owned());
-        self.link_peer(driver, peer, &wanted)
+        Ok(Some(wanted.to_owned()))
     }
 
     /// Decides between the stored address of a member and the former one in the settings.

@@ -9,7 +9,7 @@ const ENTRIES_PER_TICK: usize = 100_000;
 
 #[derive(Default)]
 pub struct Audit {
-    /// The checksum of the settings.
+    /// The checksum of the settings that never change. The others are [`Guarded`](pasc_host::guard::Guarded).
     settings: u64,
     /// How many ticks to skip before timers and routes are audited again.
     skips: u8,
@@ -25,11 +25,6 @@ impl Audit {
         is_intact
             .then_some(())
             .ok_or(Damaged("a setting of the node"))
-    }
-
-    /// Follows a deliberate change.
-    pub fn accept_settings(&mut self, settings: u64) {
-        self.settings = settings;
     }
 
     pub(super) fn tick(

@@ -29,7 +29,7 @@ impl Core {
         let path = match driver.routes().get(request.source.as_bytes()) {
             Some(Route::Link(link)) => driver.connector(link).map(|connect| Path {
                 connect,
-                node: self.links[link].clone(),
+                node: self.links.unchecked()[link].clone(),
                 own_identity: identity,
             }),
             _ => Err(CopyFailure::unsupported("it is not on a linked node")),

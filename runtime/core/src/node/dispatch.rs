@@ -4,6 +4,7 @@ use super::{Core, Driver};
 use super::{Occurrence, Output};
 use crate::error::{Failed, Halt};
 use crate::header;
+use crate::instance::OUTCOME;
 use crate::processes::Input;
 use crate::routes::Route;
 use crate::service::switch::Order;
@@ -87,10 +88,12 @@ impl Core {
         let is_handled = self.processes.run(process, &self.clock, |hosted, now| {
             driver.execute(process, hosted, frame, now, &mut results)
         })?;
+        let hosted = self.processes[process].hosted();
+        hosted.confirm_handled(is_handled)?;
         if is_handled {
             self.dispatch(driver, process, frame, &results)?;
-        } else if !black_box(&results).records.is_empty() {
-            return Err(Damaged("the outcome of a handler").into());
+        } else if !black_box(&results).records.is_empty() || !results.frames.is_empty() {
+            return Err(OUTCOME.into());
         }
         self.results = results;
         Ok(is_handled)

@@ -10,7 +10,7 @@ use crate::processes::{Input, Processes};
 use crate::routes::{Route, Routes};
 use crate::settings::Peer;
 use pasc_host::control::Event;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::machine::{End, Machine};
 use pasc_vm::process::Batch;
 
@@ -36,6 +36,17 @@ pub enum Occurrence<'o> {
     Switched,
     /// In an embedded program, the handler of a timer or of a message to `self` has failed with this error.
     Failed(&'o str),
+}
+
+/// Adds a link, or gives an existing one another address.
+#[derive(Hash)]
+pub struct LinkChange {
+    pub link: usize,
+    /// Whether the link is added after all others.
+    pub is_new: bool,
+    pub peer: Peer,
+    /// The peer's `host:port`.
+    pub place: String,
 }
 
 pub trait Driver {
@@ -84,12 +95,9 @@ pub trait Driver {
         None
     }
 
-    /// Adds the next link, or gives an existing one another address.
     fn set_link(
         &mut self,
-        link: usize,
-        peer: Peer,
-        place: &str,
+        change: &Guarded<LinkChange>,
         processes: &Processes,
     ) -> Result<(), Damaged>;
 

@@ -3,15 +3,17 @@
 //! The cluster file wins over `Peer`, and these nodes take no part in founding the cluster's identity. A service names its members in
 //! another way; see `addresses.rs`.
 
-use super::{Core, Driver};
+use super::{Core, Driver, LinkChange};
 use crate::routes::Route;
 use crate::settings::Peer;
 use crate::system::Level;
 use pasc_host::config::check_socket;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, Guarded, both};
 use pasc_host::members::check_address;
+use std::hint::black_box;
 
 const MAX_ADDED_PEERS: usize = 64;
+const CHANGE: &str = "the change of a link";
 
 /// Why a peer cannot be added.
 #[derive(Debug, thiserror::Error)]
@@ -30,7 +32,8 @@ enum BadPeer {
 impl Core {
     /// The link to the node with this name.
     pub(super) fn find_link(&self, node: &[u8]) -> Option<usize> {
-        self.links.iter().position(|name| name.as_bytes() == node)
+        let mut links = self.links.unchecked().iter();
+        links.position(|name| name.as_bytes() == node)
     }
 
     /// Acts on the message `Peer`, whose line has a node's name, its `host:port` and its processes.
@@ -42,7 +45,9 @@ impl Core {
         if link.is_some_and(|link| link < self.known_peers) {
             return Ok(());
         }
-        self.link_peer(driver, peer, place)
+        let again = self.read_peer(driver, black_box(line));
+        let (same_peer, same_place) = again.map_err(|_| Damaged(CHANGE))?;
+        self.link_peer(driver, [(&peer, place), (&same_peer, same_place)])
     }
 
     /// Returns the peer and its place, unless the line is about this node. Logs if the line is invalid.
@@ -59,31 +64,56 @@ impl Core {
         Ok(read.ok().filter(|(peer, _)| peer.name != self.name))
     }
 
-    /// Adds a link to a peer, or gives its link another address.
+    /// Adds a link to a peer, or gives its link another address. The caller computes the peer and its place twice.
+    ///
+    /// It is never inlined, so that a sweep finds its instructions.
+    #[inline(never)]
     pub(super) fn link_peer(
         &mut self,
         driver: &mut impl Driver,
-        peer: Peer,
-        place: &str,
+        targets: [(&Peer, &str); 2],
     ) -> Result<(), Damaged> {
-        self.audit.check_settings(self.settings_checksum())?;
-        let link = self
-            .find_link(peer.name.as_bytes())
-            .unwrap_or(self.links.len());
-        driver.set_link(link, peer.clone(), place, &self.processes)?;
-        if link == self.links.len() {
-            for address in &peer.processes {
-                driver
-                    .routes()
-                    .insert(address.as_bytes(), Route::Link(link));
+        let plan = |side: usize| {
+            let (peer, place) = targets[side];
+            let link = self.find_link(peer.name.as_bytes());
+            LinkChange {
+                link: link.unwrap_or(self.links.unchecked().len()),
+                is_new: link.is_none(),
+                peer: peer.clone(),
+                place: place.to_owned(),
             }
-            self.log.write(
-                Level::Info,
-                &format!("added the peer {} at {place}", peer.name),
-            );
-            self.membership.note_added(&peer.name);
-            self.links.push(peer.name);
-            self.audit.accept_settings(self.settings_checksum());
+        };
+        let guarded = Guarded::of_both(CHANGE, both(plan));
+        self.links.get()?;
+        driver.set_link(&guarded, &self.processes)?;
+        let change = guarded.get()?;
+        if change.is_new {
+            let name = &change.peer.name;
+            for address in &change.peer.processes {
+                let routes = driver.routes();
+                routes.insert(address.as_bytes(), Route::Link(change.link));
+            }
+            self.membership.note_added(name);
+            self.links.change(|links| links.push(name.clone()))?;
+            let text = format!("added the peer {name} at {}", change.place);
+            self.log.write(Level::Info, &text);
+        }
+        self.confirm_link(driver, guarded.get()?)
+    }
+
+    /// Checks the effects of a change, because a fault can skip one or give it a wrong argument.
+    #[inline(never)]
+    fn confirm_link(&self, driver: &mut impl Driver, change: &LinkChange) -> Result<(), Damaged> {
+        let name = &change.peer.name;
+        // The search starts at the end, so that it notices a duplicate.
+        let listed = self.links.get()?.iter().rposition(|link| link == name);
+        let routes = driver.routes();
+        let is_routed =
+            |address: &String| routes.get(address.as_bytes()) == Some(Route::Link(change.link));
+        let is_added =
+            self.membership.was_added(name) && change.peer.processes.iter().all(is_routed);
+        if listed != Some(change.link) || change.is_new && !is_added {
+            return Err(Damaged(CHANGE));
         }
         Ok(())
     }
@@ -100,7 +130,7 @@ impl Core {
         };
         check_socket(place).map_err(BadPeer::Invalid)?;
         let is_new = name != self.name && self.find_link(name.as_bytes()).is_none();
-        if is_new && self.links.len() >= self.known_peers + MAX_ADDED_PEERS {
+        if is_new && self.links.unchecked().len() >= self.known_peers + MAX_ADDED_PEERS {
             return Err(BadPeer::TooMany);
         }
         for address in processes.iter().filter(|_| is_new) {

@@ -25,7 +25,7 @@ mod switches;
 pub use addresses::former_mark;
 pub use audit::Audit;
 pub use backups::{BackupAnswer, BackupRequest};
-pub use driver::{Driver, Occurrence, Output};
+pub use driver::{Driver, LinkChange, Occurrence, Output};
 pub use status::{ProcessStatus, Reach};
 pub use stop::{Phase, STOP_PAUSE};
 
@@ -37,7 +37,7 @@ use crate::membership::Membership;
 use crate::processes::Processes;
 use crate::system::{Level, System};
 use crate::time::Clock;
-use pasc_host::guard::checksum;
+use pasc_host::guard::{Guarded, checksum};
 use pasc_vm::process::Batch;
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -60,7 +60,7 @@ pub struct Core {
     pub processes: Processes,
     pub membership: Membership,
     /// The name of the node at the end of each link.
-    links: Vec<String>,
+    links: Guarded<Vec<String>>,
     /// How many links come from the settings. The others follow them.
     known_peers: usize,
     addresses: addresses::Addresses,
@@ -234,11 +234,12 @@ impl Core {
         let settings = self.settings_checksum();
         self.audit
             .tick(settings, driver.routes(), &self.processes)?;
+        self.links.get()?;
         self.follow_identity(driver)?;
         self.follow_addresses(driver)?;
         self.announce_refusal(driver)?;
         if self.is_disk_full()
-            && !self.links.is_empty()
+            && !self.links.get()?.is_empty()
             && status::can_serve(&self.observe(driver)?)
         {
             self.journal.allow_deleting_aside();
@@ -253,13 +254,12 @@ impl Core {
         self.shortage == Some(announce::Shortage::Own)
     }
 
-    /// Covers everything that the cluster file has decided.
+    /// Covers the settings that never change.
     fn settings_checksum(&self) -> u64 {
         checksum(&(
             &self.name,
             &self.processes,
             &self.membership,
-            &self.links,
             self.known_peers,
             self.is_embedded,
         ))

@@ -43,7 +43,7 @@ impl Core {
     pub(super) fn node_of(&self, driver: &mut impl Driver, address: &str) -> String {
         match driver.routes().get(address.as_bytes()) {
             Some(Route::Process(_)) => self.name.clone(),
-            Some(Route::Link(link)) => self.links[link].clone(),
+            Some(Route::Link(link)) => self.links.unchecked()[link].clone(),
             _ => address.to_owned(),
         }
     }
@@ -53,7 +53,7 @@ impl Core {
         if !self.membership.refusers().is_empty() {
             self.follow_placement(driver)?;
         }
-        let links = self.links.iter().enumerate();
+        let links = self.links.unchecked().iter().enumerate();
         let peers = links
             .filter(|(_, node)| !self.membership.is_outside(node))
             .map(|(link, node)| (node.as_str(), driver.is_linked(link)));

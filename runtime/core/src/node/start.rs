@@ -16,6 +16,7 @@ use crate::settings::{Resident, Settings};
 use crate::storage::files::Files;
 use crate::storage::notes::OPTIONS;
 use crate::system::{Level, System};
+use pasc_host::guard::Guarded;
 use pasc_vm::process::Batch;
 use std::sync::Arc;
 
@@ -60,15 +61,12 @@ impl Core {
         {
             notes.save(OPTIONS, &options);
         }
+        let links = settings.peers.iter().map(|peer| peer.name.clone());
         let mut core = Core {
             name: settings.node.clone(),
             processes,
             membership: Membership::new(opened.identity, settings, journal.notes(), &system, &log),
-            links: settings
-                .peers
-                .iter()
-                .map(|peer| peer.name.clone())
-                .collect(),
+            links: Guarded::new("the list of links", links.collect()),
             known_peers: settings.peers.len(),
             addresses: Default::default(),
             copies: Copies::new(

@@ -69,7 +69,7 @@ impl Core {
             }));
         }
         problems.extend(processes.iter().flat_map(ProcessStatus::problems));
-        let named = self.links.iter().zip(links);
+        let named = self.links.unchecked().iter().zip(links);
         let members = named.filter(|(node, _)| !self.membership.is_outside(node));
         let links = Vec::from_iter(members.map(|(_, reach)| *reach));
         if self.membership.displacement().is_none() {

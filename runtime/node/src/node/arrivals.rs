@@ -32,8 +32,8 @@ impl Node {
     /// Returns whether another connection fits. Silent ones on the node port give way, and then unfinished handshakes.
     fn make_room(&mut self, purpose: Purpose) -> bool {
         let capacity = match purpose {
-            Purpose::Guests => self.sockets.capacity.guests,
-            Purpose::Clients { .. } => self.sockets.capacity.clients,
+            Purpose::Guests => self.sockets.capacity.unchecked().guests,
+            Purpose::Clients { .. } => self.sockets.capacity.unchecked().clients,
         };
         while self.sockets.clients.count_sockets()
             + self.handshakes.count()

@@ -6,7 +6,7 @@ use super::front::Front;
 use crate::clients::Clients;
 use crate::memory::Policy;
 use crate::net::{Network, Route, Routes, header};
-use crate::peers::{Link, Peers};
+use crate::peers::{Link, LinkSettings, Peers};
 use crate::recorder::Recorder;
 use crate::status::Monitor;
 use crate::{copy, watchdog};
@@ -16,11 +16,10 @@ use pasc_core::error::{Failed, Halt};
 use pasc_core::instance::Instance;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
-use pasc_core::node::{Audit, BackupRequest, Driver, Occurrence, Output};
+use pasc_core::node::{Audit, BackupRequest, Driver, LinkChange, Occurrence, Output};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::refusal::Refusal;
-use pasc_core::settings::Peer;
-use pasc_host::guard::{Damaged, checksum};
+use pasc_host::guard::{Damaged, Guarded, checksum};
 use pasc_host::machine::{End, Machine};
 use pasc_vm::process::Batch;
 use pasc_vm::trap::Trap;
@@ -32,24 +31,24 @@ pub(super) struct Sockets {
     pub(super) clients: Clients,
     pub(super) front: Option<Front>,
     pub(super) monitor: Monitor,
-    pub(super) capacity: Capacity,
+    pub(super) capacity: Guarded<Capacity>,
     pub(super) recorder: Option<Recorder>,
+    /// Covers the settings of `peers` that never change.
     pub(super) audit: Audit,
+    /// The settings that the links must have.
+    pub(super) links: Guarded<Vec<LinkSettings>>,
     pub(super) pulse: Pulse,
     pub(super) log: Logbook,
 }
 
 impl Sockets {
     pub(super) fn check_settings(&self) -> Result<(), Damaged> {
-        self.audit.check_settings(self.settings_checksum())
-    }
-
-    pub(super) fn accept_settings(&mut self) {
-        self.audit.accept_settings(self.settings_checksum());
-    }
-
-    fn settings_checksum(&self) -> u64 {
-        checksum(&(&self.peers, self.capacity))
+        self.audit.check_settings(checksum(&self.peers))?;
+        self.capacity.get()?;
+        if *self.links.get()? != self.peers.link_settings() {
+            return Err(Damaged("a setting of a link"));
+        }
+        Ok(())
     }
 }
 
@@ -152,21 +151,31 @@ impl Driver for Sockets {
 
     fn set_link(
         &mut self,
-        link: usize,
-        peer: Peer,
-        place: &str,
+        change: &Guarded<LinkChange>,
         processes: &Processes,
     ) -> Result<(), Damaged> {
-        self.check_settings()?;
-        if link < self.peers.count_links() {
-            self.peers.redirect(link, place, &mut self.network);
-        } else {
-            let link = Link::new(peer, place.to_owned(), processes, &self.log);
+        // The expected settings and the link each come from their own checked reading of `change`.
+        let wanted = change.get()?;
+        self.links
+            .change(|links| match links.get_mut(wanted.link) {
+                Some(settings) => settings.place.clone_from(&wanted.place),
+                None => links.push(LinkSettings::new(&wanted.peer, &wanted.place, processes)),
+            })?;
+        let change = change.get()?;
+        if change.is_new {
+            let link = Link::new(
+                change.peer.clone(),
+                change.place.clone(),
+                processes,
+                &self.log,
+            );
             self.peers.add_link(link, &mut self.network);
-            self.capacity.reserve_link();
+            self.capacity.change(Capacity::reserve_link)?;
+        } else {
+            self.peers
+                .redirect(change.link, &change.place, &mut self.network);
         }
-        self.accept_settings();
-        Ok(())
+        self.check_settings()
     }
 
     fn is_linked(&self, link: usize) -> bool {

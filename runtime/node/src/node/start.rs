@@ -9,7 +9,7 @@ use crate::clients::Clients;
 use crate::hardware::Hardware;
 use crate::key::Lock;
 use crate::net::{Network, Poller};
-use crate::peers::{Link, Peers, Trust, ask_readiness};
+use crate::peers::{Link, LinkSettings, Peers, Trust, ask_readiness};
 use crate::recorder::Recorder;
 use crate::setup::{NodeTls, Setup};
 use crate::status::{Guard, Monitor};
@@ -21,6 +21,7 @@ use pasc_core::logbook::Logbook;
 use pasc_core::node::{Audit, Core};
 use pasc_core::settings::Settings;
 use pasc_core::system::{Level, System};
+use pasc_host::guard::{self, Guarded};
 use std::sync::Arc;
 
 impl Node {
@@ -91,6 +92,9 @@ impl Node {
             .map(|directory| Recorder::new(directory, &setup.residents, processes))
             .transpose()?;
         let hardware = Hardware::start(&setup, &log).map_err(Failed::Disk)?;
+        let peers = setup.settings.peers.iter().zip(&setup.peer_places);
+        let link_settings = peers.map(|(peer, place)| LinkSettings::new(peer, place, processes));
+        let link_settings = Guarded::new("a setting of a link", Vec::from_iter(link_settings));
         given
             .check_settings(setup.checksum())
             .map_err(|damaged| Failed::Disk(damaged.into()))?;
@@ -100,19 +104,20 @@ impl Node {
             (0..processes.count()).flat_map(|process| core.journal.connections_of(process));
         monitor.begin(core.journal.notes().and(system.sync_latency.clone()));
 
-        let mut sockets = Sockets {
+        let peers = Peers::new(links.collect(), trust, lock, &setup.residents, &log);
+        let sockets = Sockets {
             network: Network { poller, routes },
-            peers: Peers::new(links.collect(), trust, lock, &setup.residents, &log),
+            audit: Audit::new(guard::checksum(&peers)),
+            links: link_settings,
+            peers,
             clients: Clients::new(earlier, &core.clock, &log),
             front: None,
             monitor,
-            capacity,
+            capacity: Guarded::new("the limit on connections", capacity),
             recorder,
-            audit: Audit::default(),
             pulse: Pulse::default(),
             log: log.clone(),
         };
-        sockets.accept_settings();
         drop((residents, setup.residents));
         // This comes last, because scripts treat the logged addresses as a sign that the node has started.
         listeners.watch(&sockets.network.poller, processes, &log)?;

@@ -54,21 +54,23 @@ impl Backlog {
 
     /// Drops the sent frames below a number, and returns how many there were.
     pub(super) fn acknowledge(&mut self, below: u64) -> Result<u64, Damaged> {
-        self.oldest.update(|(start, number)| {
-            let before = *number;
+        let (_, before) = *self.oldest.get()?;
+        let &(start, number) = self.oldest.change(|(start, number)| {
             while *number < below
                 && let Some(length) = frame::length(&self.bytes[*start..])
                 && *start + length <= self.written
             {
-                (*start, *number) = (*start + length, *number + 1);
+                *start += length;
+                *number += 1;
             }
-            if 2 * *start >= self.bytes.len() {
-                self.bytes.drain(..*start);
-                self.bytes.shrink_to(2 * self.bytes.len());
-                self.written -= std::mem::take(start);
-            }
-            *number - before
-        })
+        })?;
+        if 2 * start >= self.bytes.len() {
+            self.bytes.drain(..start);
+            self.bytes.shrink_to(2 * self.bytes.len());
+            self.written -= start;
+            self.oldest.change(|(offset, _)| *offset -= start)?;
+        }
+        Ok(number - before)
     }
 
     /// Prepares for a new connection, and returns the number of its first frame.

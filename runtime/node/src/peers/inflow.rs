@@ -2,13 +2,15 @@
 //! last connection broke.
 
 use super::signal::{Hello, Progress};
+use std::sync::Arc;
 
 /// Frames are acknowledged every second, and after this many bytes.
 const ACKNOWLEDGE_BYTES: usize = 256 << 10;
 
-#[derive(Default, Hash)]
+#[derive(Clone, Default, Hash)]
 pub(super) struct Inflow {
-    node: String,
+    /// Shared, because each frame copies the inflow.
+    node: Arc<str>,
     /// The run of the sender, and which of its connections this is.
     run: u64,
     attempt: u64,
@@ -25,7 +27,7 @@ impl Inflow {
     pub(super) fn succeed(&self, hello: &Hello, guest: usize) -> Option<Inflow> {
         let (run, attempt) = (hello.run, hello.attempt);
         (self.run != run || self.attempt < attempt).then(|| Inflow {
-            node: hello.identity.node.clone(),
+            node: hello.identity.node.as_str().into(),
             run,
             attempt,
             guest,
@@ -58,19 +60,25 @@ impl Inflow {
         self.is_counting = true;
     }
 
-    /// Counts a frame, and returns whether an acknowledgement is due. An unreadable frame counts too, or the sender would
-    /// repeat it for ever.
-    pub(super) fn count(&mut self, frame: Option<&[u8]>) -> bool {
+    /// An unreadable frame counts too, or the sender would repeat it for ever.
+    pub(super) fn count(&mut self, frame: Option<&[u8]>) {
         if let (Some(progress), true) = (&mut self.progress, self.is_counting) {
             (progress.next, progress.skipped) = (progress.next + 1, frame.is_none());
             self.unacknowledged_bytes += frame.map_or(0, <[u8]>::len);
         }
+    }
+
+    pub(super) fn is_acknowledgement_due(&self) -> bool {
         self.unacknowledged_bytes > ACKNOWLEDGE_BYTES
     }
 
-    /// Returns the number to acknowledge, if frames have arrived since the last call.
-    pub(super) fn acknowledge(&mut self) -> Option<u64> {
+    /// The number to acknowledge, if frames have arrived since the last acknowledgement.
+    pub(super) fn unacknowledged(&self) -> Option<u64> {
         let next = self.progress?.next;
-        (std::mem::take(&mut self.unacknowledged_bytes) > 0).then_some(next)
+        (self.unacknowledged_bytes > 0).then_some(next)
+    }
+
+    pub(super) fn note_acknowledged(&mut self) {
+        self.unacknowledged_bytes = 0;
     }
 }

@@ -24,10 +24,9 @@ use pasc_core::processes::Processes;
 use pasc_core::refusal::Refusal;
 use pasc_core::settings::Peer;
 use pasc_core::system::Level;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, checksum};
 use pasc_vm::versions::introduction;
 use serde::Serialize;
-use std::hash::{Hash, Hasher};
 use std::io::{self, Read, Write};
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -127,11 +126,25 @@ pub(crate) struct LinkStatus {
     pub(crate) tls_problem: Option<String>,
 }
 
-/// Covers the settings, which never change.
-impl Hash for Link {
-    fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (&self.peer.name, &self.peer.processes, &self.place).hash(hasher);
-        crc32fast::hash(&self.introductions).hash(hasher);
+/// A second account of a link's settings, for the audit.
+#[derive(Clone, PartialEq, Hash)]
+pub(crate) struct LinkSettings {
+    /// The checksum of the settings that never change.
+    fixed: u64,
+    pub(crate) place: String,
+}
+
+impl LinkSettings {
+    /// The settings that [`Link::new`] makes of the same arguments.
+    pub(crate) fn new(peer: &Peer, place: &str, processes: &Processes) -> LinkSettings {
+        LinkSettings::of(peer, place, &introductions(processes, peer))
+    }
+
+    fn of(peer: &Peer, place: &str, introductions: &[u8]) -> LinkSettings {
+        LinkSettings {
+            fixed: checksum(&(peer, crc32fast::hash(introductions))),
+            place: place.to_owned(),
+        }
     }
 }
 
@@ -160,6 +173,10 @@ impl Link {
             was_busy: false,
             log: log.clone(),
         }
+    }
+
+    pub(super) fn settings(&self) -> LinkSettings {
+        LinkSettings::of(&self.peer, &self.place, &self.introductions)
     }
 
     pub(super) fn node(&self) -> &str {

@@ -16,7 +16,7 @@ mod signal;
 mod trust;
 
 pub(crate) use guests::{Arrivals, Guests, Visitor};
-pub(crate) use link::{Link, LinkStatus};
+pub(crate) use link::{Link, LinkSettings, LinkStatus};
 pub(crate) use readiness::ask_readiness;
 pub use signal::check_answer;
 pub(crate) use trust::Trust;
@@ -57,7 +57,7 @@ pub(crate) struct Peers {
 /// Covers the settings, which never change.
 impl Hash for Peers {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
-        (&self.links, self.longest).hash(hasher);
+        self.longest.hash(hasher);
         self.trust.as_ref().map(Trust::is_required).hash(hasher);
     }
 }
@@ -154,8 +154,8 @@ impl Peers {
         self.links[link].place()
     }
 
-    pub(crate) fn count_links(&self) -> usize {
-        self.links.len()
+    pub(crate) fn link_settings(&self) -> Vec<LinkSettings> {
+        self.links.iter().map(Link::settings).collect()
     }
 
     /// Adds a link to a further node.
@@ -312,7 +312,7 @@ impl Peers {
                 self.handle_hello(membership, guest, &hello, network)?
             }
             (Some(Signal::Resume(next)), Some(Standing::Peer(inflow))) => {
-                self.inflows[inflow].update(|inflow| inflow.resume(next))?;
+                self.inflows[inflow].change(|inflow| inflow.resume(next))?;
             }
             (Some(Signal::Busy(other)), Some(Standing::Anonymous)) => {
                 self.handle_busy(membership, guest, &other, network)?;
@@ -368,7 +368,7 @@ impl Peers {
             self.guests.remove(old, network);
         }
         self.update_identity(membership, other, &mut network.poller)?;
-        self.inflows[index].update(|inflow| *inflow = new)?;
+        self.inflows[index].change(|inflow| inflow.clone_from(&new))?;
         self.guests.set_standing(guest, Standing::Peer(index));
         if let Some(link) = link {
             self.links[link].hurry(Instant::now());
@@ -417,14 +417,16 @@ impl Peers {
         frame: Option<&[u8]>,
         poller: &mut Poller,
     ) -> Result<(), Damaged> {
-        if self.inflows[inflow].update(|inflow| inflow.count(frame))? {
+        let counted = self.inflows[inflow].change(|inflow| inflow.count(frame))?;
+        if counted.is_acknowledgement_due() {
             self.acknowledge(inflow, poller)?;
         }
         Ok(())
     }
 
     fn acknowledge(&mut self, inflow: usize, poller: &mut Poller) -> Result<(), Damaged> {
-        if let Some(next) = self.inflows[inflow].update(Inflow::acknowledge)? {
+        if let Some(next) = self.inflows[inflow].get()?.unacknowledged() {
+            self.inflows[inflow].change(Inflow::note_acknowledged)?;
             self.answer(inflow, &Signal::Received(next), poller);
         }
         Ok(())

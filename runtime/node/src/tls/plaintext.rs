@@ -47,8 +47,8 @@ impl Plaintext {
     }
 
     pub(super) fn consume(&mut self, count: usize) -> Result<(), Damaged> {
-        self.consumed.update(|consumed| *consumed += count)?;
-        if *self.consumed.get()? == self.bytes.len() {
+        let consumed = self.consumed.change(|consumed| *consumed += count)?;
+        if *consumed == self.bytes.len() {
             // An idle connection holds no buffer.
             *self = Plaintext::new();
         }

@@ -10,13 +10,13 @@ use pasc_core::error::Halt;
 use pasc_core::header;
 use pasc_core::instance::Instance;
 use pasc_core::membership::Membership;
-use pasc_core::node::{BackupRequest, Driver, Occurrence, Output, Reach};
+use pasc_core::node::{BackupRequest, Driver, LinkChange, Occurrence, Output, Reach};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::routes::{Route, Routes};
 use pasc_core::service::addresses::front_of;
 use pasc_core::settings::{Peer, Resident, Settings};
 use pasc_host::control::Event;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::machine::End;
 use pasc_inject::framework::watch;
 use pasc_vm::process::Batch;
@@ -221,18 +221,18 @@ impl Driver for Wires<'_, '_> {
     #[inline(never)]
     fn set_link(
         &mut self,
-        link: usize,
-        peer: Peer,
-        place: &str,
+        change: &Guarded<LinkChange>,
         _processes: &Processes,
     ) -> Result<(), Damaged> {
         let _scope = watch::enter_simulator();
-        if link == self.ports.links.len() {
-            self.ports.links.push(find_node(self.world.cluster, &peer));
+        let change = change.get()?;
+        if change.is_new {
+            let peer = find_node(self.world.cluster, &change.peer);
+            self.ports.links.push(peer);
         }
         self.ports.greets = true;
-        if let Some(peer) = self.ports.links[link] {
-            self.world.dial(self.node, peer, place);
+        if let Some(peer) = self.ports.links[change.link] {
+            self.world.dial(self.node, peer, &change.place);
         }
         Ok(())
     }

@@ -65,6 +65,8 @@ struct Host {
     allowance: Option<Allowance>,
     /// The number of the last output that has left the replica.
     sent: u64,
+    /// Whether the replica has accepted its latest input.
+    has_accepted: bool,
     /// `None` unless the simulator collects them.
     steps: Option<Vec<StepWords>>,
 }
@@ -227,6 +229,7 @@ impl Replica {
                 offered: (0, Vec::new()),
                 timers: TimerQueue::Current(Default::default()),
                 sent: machine.sent(),
+                has_accepted: false,
                 allowance: None,
                 steps: None,
             }),
@@ -260,9 +263,16 @@ impl Replica {
     }
 
     /// Handles an input from the member's gateway or node, and ignores all others. `results` gets a redo record for each commit.
+    ///
+    /// It is never inlined, so that a sweep finds its instructions.
+    #[inline(never)]
     pub fn handle(&mut self, machine: &mut Machine, input: &[u8], results: &mut Batch) -> End {
         results.clear();
-        match self.take_turn(machine, results, |turn| turn.receive(input)) {
+        let receive = |turn: &mut Turn| {
+            turn.host.has_accepted = turn.receive(input)?;
+            Ok(turn.host.has_accepted)
+        };
+        match self.take_turn(machine, results, receive) {
             Ok(true) => End::Done,
             Ok(false) => End::Unhandled,
             Err(error) => {
@@ -270,6 +280,11 @@ impl Replica {
                 End::Stopped(error.to_string())
             }
         }
+    }
+
+    /// Whether the last pass has accepted the latest input. [`Replica::handle`] returns the verdict of the first.
+    pub(crate) fn has_accepted(&self, machine: &Machine) -> bool {
+        self.hosts[usize::from(machine.is_hardened())].has_accepted
     }
 
     /// Executes a slot without a gateway. The outputs go nowhere.

@@ -18,7 +18,7 @@ use pasc_core::error::{Failed, Halt};
 use pasc_core::instance::Instance;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
-use pasc_core::node::{BackupRequest, Core, Driver, Occurrence, Output, Phase};
+use pasc_core::node::{BackupRequest, Core, Driver, LinkChange, Occurrence, Output, Phase};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::recovery::Peers;
 use pasc_core::routes::{Route, Routes};
@@ -27,7 +27,7 @@ use pasc_core::storage::files::Files;
 use pasc_host::compact::Origin;
 use pasc_host::config::{Durability, ModeName};
 use pasc_host::disk::Disk as _;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::machine::End;
 use pasc_vm::frame::{self, Header};
 use pasc_vm::{Batch, Options, Value};
@@ -406,7 +406,7 @@ impl Driver for Wires {
     fn hang_up(&mut self, _: usize, _: &Processes) -> (Option<Input>, Vec<u8>) {
         (None, Vec::new())
     }
-    fn set_link(&mut self, _: usize, _: Peer, _: &str, _: &Processes) -> Result<(), Damaged> {
+    fn set_link(&mut self, _: &Guarded<LinkChange>, _: &Processes) -> Result<(), Damaged> {
         Ok(())
     }
     fn announce_identity(&mut self, _: &Membership) -> Result<(), Damaged> {

@@ -12,12 +12,11 @@ use pasc_core::header;
 use pasc_core::instance::Instance;
 use pasc_core::logbook::Logbook;
 use pasc_core::membership::Membership;
-use pasc_core::node::{BackupRequest, Core, Driver, Occurrence, Output};
+use pasc_core::node::{BackupRequest, Core, Driver, LinkChange, Occurrence, Output};
 use pasc_core::processes::{Input, Processes};
 use pasc_core::recovery::Peers;
 use pasc_core::routes::{Route, Routes};
-use pasc_core::settings::Peer;
-use pasc_host::guard::Damaged;
+use pasc_host::guard::{Damaged, Guarded};
 use pasc_host::machine::End;
 use pasc_inject::catch_quietly;
 use pasc_vm::process::Batch;
@@ -218,7 +217,7 @@ impl Driver for Outbox {
         (None, Vec::new())
     }
 
-    fn set_link(&mut self, _: usize, _: Peer, _: &str, _: &Processes) -> Result<(), Damaged> {
+    fn set_link(&mut self, _: &Guarded<LinkChange>, _: &Processes) -> Result<(), Damaged> {
         Ok(())
     }
 
