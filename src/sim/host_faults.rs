@@ -155,11 +155,16 @@ mod campaign {
     ) -> Result<Code, Failed> {
         let (plan, began, progress) = (plan(args)?, Instant::now(), Shared::new());
         let (mut counts, mut total) = (BTreeMap::<Effect, u64>::new(), 0);
+        let least_listed = match plan {
+            Plan::Draw { .. } => Effect::Stalled,
+            Plan::Sweep { .. } => Effect::Tolerated,
+            Plan::Replay(_) => Effect::Masked,
+        };
         let mut note = |finding: Finding| {
             *counts.entry(finding.effect).or_default() += 1;
             total += 1;
             progress.show(|_| count_grouped(total, "fault"));
-            if finding.effect >= Effect::Stalled || matches!(plan, Plan::Replay(_)) {
+            if finding.effect >= least_listed {
                 say(describe(&finding, total));
             }
             let is_late = |limit: pasc_sim::Span| began.elapsed().as_micros() >= limit.0.into();

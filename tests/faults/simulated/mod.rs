@@ -1,4 +1,4 @@
-//! `pasc sim --host-faults`: samples of faults in the code around the machine, and a control that must find some.
+//! `pasc sim --host-faults` and `--sweep`: faults in the code around the machine, and a control that must find some.
 
 #![cfg(all(target_os = "linux", target_arch = "x86_64"))]
 
@@ -8,6 +8,7 @@ const SERVICE: &str = "sim tests/faults/simulated/bank.pasc --trace tests/faults
     --upgrade tests/faults/simulated/in_place.pasc --upgrade tests/faults/simulated/rebuilt.pasc \
     --faults deploys,members,lost_disks,restarts --nodes 3";
 const ZOOKEEPER: &str = "sim servers/zookeeper/tests/host-faults.toml";
+const GROWTH: &str = "sim --replay tests/faults/simulated/growth.toml";
 
 fn run(scenario: &str, options: &str) -> Ran {
     pasc(&Vec::from_iter(
@@ -42,6 +43,39 @@ fn no_fault_in_the_host_of_a_service_is_silent() {
 #[ignore = "second tier: slow"]
 fn no_fault_in_the_host_of_zookeeper_is_silent() {
     check_sample(ZOOKEEPER);
+}
+
+/// Returns the report. Every function must be `#[inline(never)]`.
+fn check_sweep(functions: &[&str]) -> Ran {
+    let options = functions.iter().map(|name| format!("--sweep {name}"));
+    let ran = run(GROWTH, &Vec::from_iter(options).join(" "));
+    println!("{}", ran.err);
+    assert_eq!(ran.code, 0);
+    assert_eq!(count(&ran, "stalled"), 0);
+    assert!(count(&ran, "stopped") > 0);
+    ran
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn no_fault_is_silent_while_a_node_adds_or_moves_a_peer() {
+    check_sweep(&["Core::link_peer", "Core::confirm_link"]);
+}
+
+#[test]
+#[ignore = "second tier: slow"]
+fn no_fault_is_silent_while_a_replica_reports_the_end_of_an_input() {
+    check_sweep(&["Replica::handle", "Instance::handle_with"]);
+}
+
+#[test]
+fn a_sweep_of_a_function_that_does_not_exist_is_refused() {
+    let ran = run(
+        "sim tests/sim/register.toml --for 10ms",
+        "--sweep Core::nothing",
+    );
+    let says = "the host has no function with `Core::nothing` in its name";
+    assert!(ran.code == 2 && ran.err.contains(says), "{}", ran.err);
 }
 
 /// With one lane, a replica takes each turn only once.
