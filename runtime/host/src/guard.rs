@@ -120,27 +120,45 @@ pub fn both<T>(mut compute: impl FnMut(usize) -> T) -> [T; 2] {
 
 /// A checksum that changes whenever exactly one word of the value does. It is for memory only, not for files.
 pub fn checksum(value: &impl Hash) -> u64 {
-    let mut hasher = Checksum(1);
-    value.hash(&mut hasher);
-    hasher.finish()
+    let hasher = Checksum::of(value);
+    // A string does not hash its length, so the sum alone would miss one that has grown into zero bytes.
+    hasher.sum.wrapping_add(hasher.bytes)
 }
 
-struct Checksum(u64);
+/// A checksum that another release may compute too, so it must never change.
+pub fn stable_checksum(value: &impl Hash) -> u64 {
+    Checksum::of(value).sum
+}
+
+struct Checksum {
+    sum: u64,
+    bytes: u64,
+}
+
+impl Checksum {
+    #[inline]
+    fn of(value: &impl Hash) -> Checksum {
+        let mut hasher = Checksum { sum: 1, bytes: 0 };
+        value.hash(&mut hasher);
+        hasher
+    }
+}
 
 impl Hasher for Checksum {
     #[inline]
     fn write(&mut self, bytes: &[u8]) {
+        self.bytes = self.bytes.wrapping_add(bytes.len() as u64);
         for piece in bytes.chunks(8) {
             let mut word = [0; 8];
             word[..piece.len()].copy_from_slice(piece);
             // Each step can be inverted, so a difference never cancels out by itself.
-            let mixed = self.0.rotate_left(29) ^ u64::from_le_bytes(word);
-            self.0 = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
+            let mixed = self.sum.rotate_left(29) ^ u64::from_le_bytes(word);
+            self.sum = mixed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
         }
     }
 
     fn finish(&self) -> u64 {
-        self.0
+        self.sum
     }
 }
 
@@ -158,6 +176,13 @@ mod tests {
             assert!(guarded.change(|pair| pair[0] += 1).is_err());
             assert_eq!(guarded.get(), Err(Damaged("the pair")));
         }
+    }
+
+    #[test]
+    fn a_string_that_has_grown_into_zero_bytes_is_noticed() {
+        let mut guarded = Guarded::new("the name", "n4".to_owned());
+        guarded.value.push('\0');
+        assert_eq!(guarded.get(), Err(Damaged("the name")));
     }
 
     #[test]

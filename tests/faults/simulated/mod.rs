@@ -59,7 +59,7 @@ fn check_sweep(functions: &[&str]) -> Ran {
 #[test]
 #[ignore = "second tier: slow"]
 fn no_fault_is_silent_while_a_node_adds_or_moves_a_peer() {
-    check_sweep(&["Core::link_peer", "Core::confirm_link"]);
+    check_sweep(&["Core::link_peer", "Core::change_link", "Core::confirm_link"]);
 }
 
 #[test]

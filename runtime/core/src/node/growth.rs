@@ -66,7 +66,7 @@ impl Core {
 
     /// Adds a link to a peer, or gives its link another address. The caller computes the peer and its place twice.
     ///
-    /// It is never inlined, so that a sweep finds its instructions.
+    /// This function and its two parts are never inlined, so that a sweep finds their instructions.
     #[inline(never)]
     pub(super) fn link_peer(
         &mut self,
@@ -84,8 +84,20 @@ impl Core {
             }
         };
         let guarded = Guarded::of_both(CHANGE, both(plan));
+        // A fault can make either part return early without an error, so both always run.
+        let changed = self.change_link(driver, &guarded);
+        let confirmed = self.confirm_link(driver, &guarded);
+        changed.and(confirmed)
+    }
+
+    #[inline(never)]
+    fn change_link(
+        &mut self,
+        driver: &mut impl Driver,
+        guarded: &Guarded<LinkChange>,
+    ) -> Result<(), Damaged> {
         self.links.get()?;
-        driver.set_link(&guarded, &self.processes)?;
+        driver.set_link(guarded, &self.processes)?;
         let change = guarded.get()?;
         if change.is_new {
             let name = &change.peer.name;
@@ -98,21 +110,31 @@ impl Core {
             let text = format!("added the peer {name} at {}", change.place);
             self.log.write(Level::Info, &text);
         }
-        self.confirm_link(driver, guarded.get()?)
+        Ok(())
     }
 
     /// Checks the effects of a change, because a fault can skip one or give it a wrong argument.
     #[inline(never)]
-    fn confirm_link(&self, driver: &mut impl Driver, change: &LinkChange) -> Result<(), Damaged> {
+    fn confirm_link(
+        &self,
+        driver: &mut impl Driver,
+        change: &Guarded<LinkChange>,
+    ) -> Result<(), Damaged> {
+        let change = change.get()?;
         let name = &change.peer.name;
         // The search starts at the end, so that it notices a duplicate.
         let listed = self.links.get()?.iter().rposition(|link| link == name);
+        if listed != Some(change.link) {
+            return Err(Damaged(CHANGE));
+        }
+        let place = driver.place(change.link);
+        let is_placed = place.is_none_or(|place| place == change.place);
         let routes = driver.routes();
         let is_routed =
             |address: &String| routes.get(address.as_bytes()) == Some(Route::Link(change.link));
         let is_added =
             self.membership.was_added(name) && change.peer.processes.iter().all(is_routed);
-        if listed != Some(change.link) || change.is_new && !is_added {
+        if !is_placed || change.is_new && !is_added {
             return Err(Damaged(CHANGE));
         }
         Ok(())

@@ -25,7 +25,7 @@ use crate::time::Clock;
 use pasc_host::clock::{Anchor, follows_wall};
 use pasc_host::compact::{Lost, Origin, check_snapshot, load, snapshot_name};
 use pasc_host::config::Durability;
-use pasc_host::guard::{Damaged, Guarded, both, checksum};
+use pasc_host::guard::{Damaged, Guarded, both, stable_checksum};
 use pasc_host::log::{self, Log, MARK, SPARE, Unusable};
 use pasc_host::machine::Machine;
 use pasc_host::mark::{Cache, is_end_certain};
@@ -244,7 +244,7 @@ impl Opener<'_> {
             .files
             .system()
             .boot()
-            .and_then(|boot| Cache::new(checksum(&boot)));
+            .and_then(|boot| Cache::new(stable_checksum(&boot)));
         let is_end_certain = loaded.is_new || is_end_certain(&loaded.view, &loaded.log, cache);
         let holdings = if loaded.is_new {
             DiskState::EmptyDirectory

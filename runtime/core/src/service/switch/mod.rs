@@ -24,7 +24,7 @@ use crate::service::{Error, active_version, module, offered_version, released};
 use invariants::AtRisk;
 use pasc_host::compact::{EPOCH_GAP, Origin, RESIDUE};
 use pasc_host::config::ModeName;
-use pasc_host::guard::{Damaged, checksum, twice};
+use pasc_host::guard::{Damaged, stable_checksum, twice};
 use pasc_host::machine::{Machine, Restoring, Saved, verified};
 use pasc_host::version::{Version, decode_for_machine};
 use pasc_vm::record::stream::Image;
@@ -271,7 +271,7 @@ impl InPlace {
         // A damaged record gives a digest that no other member has.
         let record = version_without_case(&self.record).unwrap_or_else(|| self.record.clone());
         let parts = notices.chain([record.as_slice()]);
-        checksum(&Vec::from_iter(parts)) | 1
+        stable_checksum(&Vec::from_iter(parts)) | 1
     }
 
     /// Returns the redo records. After an error, the machine must not go on.
