@@ -45,15 +45,14 @@ fn no_fault_in_the_host_of_zookeeper_is_silent() {
     check_sample(ZOOKEEPER);
 }
 
-/// Returns the report. Every function must be `#[inline(never)]`.
-fn check_sweep(functions: &[&str]) -> Ran {
+/// Every function must be `#[inline(never)]`.
+fn check_sweep(functions: &[&str]) {
     let options = functions.iter().map(|name| format!("--sweep {name}"));
     let ran = run(GROWTH, &Vec::from_iter(options).join(" "));
     println!("{}", ran.err);
     assert_eq!(ran.code, 0);
     assert_eq!(count(&ran, "stalled"), 0);
     assert!(count(&ran, "stopped") > 0);
-    ran
 }
 
 #[test]
