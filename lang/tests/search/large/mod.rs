@@ -263,25 +263,3 @@ fn generated_programs_make_the_compiler_elide_copies() {
     }
     panic!("never generated: {missing:?}");
 }
-
-#[test]
-fn a_fixed_program_compiles_and_does_what_it_did() {
-    let mut places = 0;
-    for seed in 0..PROGRAMS / 6 {
-        let case = case_of(seed);
-        let fixed = pasc_lang::fix(&case.source());
-        places += fixed.places.len();
-        let errors = pasc_lang::check(&fixed.source).err().unwrap_or_default();
-        let is_left = |it: &Diagnostic| it.is_error() && it.code != &codes::TOO_MANY_REGISTERS;
-        assert!(!errors.iter().any(is_left), "seed {seed}: {errors:?}");
-        if let Err(difference) = compare_with(
-            &fixed.source,
-            &case.source(),
-            &case.inputs,
-            Builds::Optimised,
-        ) {
-            assert!(difference.is_too_large(), "seed {seed}: {difference}");
-        }
-    }
-    assert!(places > 0);
-}

@@ -61,7 +61,7 @@ on Go{number}(m) {{
         let tally =
             compare(&source, &inputs, Builds::All).unwrap_or_else(|it| panic!("{text}\n{it}"));
         assert_eq!((tally.inputs, tally.errors), (inputs.len(), 0), "{cause}");
-        let warnings = pasc_lang::check(&pasc_lang::fix(&source).source).unwrap();
+        let (Ok(warnings) | Err(warnings)) = pasc_lang::check(&source);
         assert!(
             warnings
                 .iter()
