@@ -18,7 +18,7 @@ use pasc_lang::testing::Extras;
 use pasc_lang::{Diagnostic, Options, SourceFile, codes};
 use pasc_vm::instructions::{Instruction, Opcode, Word};
 
-use crate::compare::{Builds, Difference, Kind, Tally, compare, compare_with, with_test};
+use crate::compare::{Builds, Difference, Kind, Tally, compare, with_test};
 use program::{Case, generate};
 
 /// Unoptimised Rust is several times slower.
