@@ -13,13 +13,15 @@ use std::sync::atomic::{AtomicBool, Ordering};
 /// Whether another run could take what is on stdout for a whole input.
 static HAS_RECORDS: AtomicBool = AtomicBool::new(false);
 
+const CLOSED: u64 = u64::from_le_bytes(*b"no pipe!");
+
 /// The standard output.
 pub struct Standard {
     out: Outlet,
-    /// Two copies, because a closed stdout ends a command without an error.
-    closed: [bool; 2],
-    /// Whether results were dropped. Later ones would follow a gap.
-    has_gap: bool,
+    /// [`CLOSED`] if the reader has gone. That ends a command without an error, so it must not take just one bit.
+    closed: u64,
+    /// The bytes of each side that were dropped. Later ones would follow a gap.
+    dropped: [usize; 2],
 }
 
 impl Standard {
@@ -28,8 +30,8 @@ impl Standard {
     pub fn new() -> Standard {
         Standard {
             out: Outlet::new(Some(io::stdout())),
-            closed: [false; 2],
-            has_gap: false,
+            closed: 0,
+            dropped: [0; 2],
         }
     }
 
@@ -37,14 +39,14 @@ impl Standard {
     pub fn unlocked() -> Standard {
         Standard {
             out: Outlet::new(None),
-            closed: [false; 2],
-            has_gap: false,
+            closed: 0,
+            dropped: [0; 2],
         }
     }
 
     /// Whether the reader has gone, so that further results are of no use.
     pub fn is_closed(&self) -> bool {
-        self.closed == [true; 2]
+        self.closed == CLOSED
     }
 
     /// Writes through a buffer.
@@ -70,7 +72,7 @@ impl Standard {
 
     /// Whether all that this side has given has left.
     pub fn has_written_all(&mut self, side: usize) -> bool {
-        self.out.buffer(side).is_empty() && !self.has_gap
+        self.out.buffer(side).is_empty() && self.dropped[side] == 0
     }
 
     /// Whether neither side is ahead.
@@ -88,7 +90,9 @@ impl Standard {
 
     /// Drops the results that have not left yet, and all later ones.
     pub fn discard(&mut self) {
-        self.has_gap = true;
+        for (side, dropped) in self.dropped.iter_mut().enumerate() {
+            *dropped = dropped.saturating_add(self.out.buffer(side).len());
+        }
         self.out.discard();
     }
 
@@ -104,8 +108,8 @@ impl Standard {
 
     /// Hands everything over to the reader.
     pub fn flush(&mut self) -> Result<(), Failed> {
-        if self.has_gap {
-            self.out.discard();
+        if self.dropped != [0; 2] {
+            self.discard();
         }
         let flushed = self.out.flush();
         self.check(flushed)
@@ -114,7 +118,7 @@ impl Standard {
     fn check(&mut self, result: io::Result<()>) -> Result<(), Failed> {
         match result {
             Err(error) if error.kind() == ErrorKind::BrokenPipe => {
-                self.closed = [true; 2];
+                self.closed = CLOSED;
                 self.out.discard();
                 Ok(())
             }
