@@ -25,6 +25,7 @@ use pasc_vm::process::Options;
 use pasc_vm::types::{Type, TypeTable};
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::sync::atomic::AtomicBool;
 
 pub struct Plan {
     pub subjects: Vec<Subject>,
@@ -58,6 +59,8 @@ pub struct Plan {
     pub reports: Reports,
     /// Set if the run is to leave a [summary](crate::run::summary).
     pub(crate) job_sha256: Option<String>,
+    /// A damaged return address can start a run again, which would print its outputs twice.
+    pub(crate) has_run: AtomicBool,
 }
 
 /// What becomes of the outputs.
@@ -106,6 +109,7 @@ impl Plan {
             replaces: false,
             reports: Reports::default(),
             job_sha256: None,
+            has_run: AtomicBool::new(false),
         }
     }
 
@@ -170,6 +174,7 @@ impl Plan {
             replaces: false,
             reports: Reports::default(),
             job_sha256: None,
+            has_run: AtomicBool::new(false),
             subjects,
         })
     }

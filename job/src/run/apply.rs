@@ -98,18 +98,7 @@ impl Files<'_, '_> {
                     from: other_from,
                     to: other_to,
                 },
-            ] => {
-                let disk = (self.disk)()?;
-                match rename(&disk, [from, to], [other_from, other_to]) {
-                    // Another command may have been faster.
-                    Err(error)
-                        if error.kind() == ErrorKind::NotFound && disk.metadata(to).is_ok() =>
-                    {
-                        Ok(())
-                    }
-                    renamed => renamed.map_err(|error| unwritable(to, error)),
-                }
-            }
+            ] => self.rename([from, to], [other_from, other_to]),
             [Effect::SyncFolderOf(path), Effect::SyncFolderOf(_)] => {
                 sync_folder_of(&(self.disk)()?, path)
             }
@@ -140,6 +129,16 @@ impl Files<'_, '_> {
             [Effect::HoldSignals, Effect::HoldSignals]
             | [Effect::TickOff(_), Effect::TickOff(_)] => Ok(()),
             _ => Err(DAMAGED.into()),
+        }
+    }
+
+    #[inline(never)]
+    fn rename(&self, first: [&Path; 2], second: [&Path; 2]) -> Result<(), Failed> {
+        let [_, to] = first;
+        match rename(&(self.disk)()?, first, second) {
+            // Another command may have been faster.
+            Err(error) if error.kind() == ErrorKind::NotFound && self.exists(to)? => Ok(()),
+            renamed => renamed.map_err(|error| Failed::write(to.display(), &error)),
         }
     }
 

@@ -19,7 +19,7 @@ pub enum Effect<'a> {
     },
     SyncFolderOf(PathBuf),
     Remove(PathBuf),
-    /// Writes to a device or a pipe, which cannot be replaced.
+    /// Writes to a device or a pipe, which cannot be replaced. `-` is stdout.
     Send {
         device: PathBuf,
         bytes: Vec<u8>,

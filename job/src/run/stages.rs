@@ -13,6 +13,7 @@ use pasc_host::guard::Damaged;
 use pasc_host::timers::Timers;
 use pasc_traces::doubt::Doubt;
 use std::collections::VecDeque;
+use std::sync::atomic::Ordering;
 
 const SKIPPED: Damaged = Damaged("the progress of the run");
 
@@ -31,7 +32,8 @@ impl Side<'_> {
     /// Both sides must look before either empties the tables.
     pub(super) fn note_tables(&mut self, machines: &mut Machines) -> Result<(), Failed> {
         let plan = self.schedule.plan;
-        if plan.needs_state && plan.state.is_none() && plan.resumed_at.is_none() {
+        let lacks_state = plan.needs_state && plan.state.is_none() && plan.resumed_at.is_none();
+        if lacks_state || plan.has_run.swap(true, Ordering::SeqCst) {
             return Err(SKIPPED.into());
         }
         self.stage = Stage::Prepared(Earlier::read(plan, &mut machines[0])?);

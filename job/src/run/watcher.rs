@@ -2,9 +2,11 @@
 
 use super::side::Side;
 use super::{World, agreed};
+use crate::describe::plan::Delivery;
 use crate::run::machine::{Machines, Process};
 use crate::schedule::Schedule;
 use pasc_console::exit::{Code, Failed};
+use pasc_host::guard::Damaged;
 use pasc_host::sides::on_second_core;
 use pasc_traces::Record;
 use pasc_traces::phrase::Phrase;
@@ -132,7 +134,15 @@ impl<'a> World<'a> {
         }
     }
 
+    /// Prints the answer to a question, which only one side has made.
     pub fn print(&self, text: &str) -> Result<(), Failed> {
+        if self
+            .sides
+            .iter()
+            .any(|side| side.schedule.plan.delivery != Delivery::Withhold)
+        {
+            return Err(Damaged("an output").into());
+        }
         self.out.lock().write(text.as_bytes())
     }
 

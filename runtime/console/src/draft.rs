@@ -16,6 +16,7 @@ use std::hint::black_box;
 use std::io::{self, ErrorKind, Read, Write};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::SystemTime;
 
 const DAMAGED: Damaged = Damaged("a result");
 
@@ -112,7 +113,12 @@ pub struct Draft {
     names: [Names; 2],
     /// Whether the second side has read it back.
     is_confirmed: bool,
+    /// The file that was in its place then.
+    replaced: Option<Version>,
 }
+
+/// The inode of a file, and when it was written.
+type Version = ((u64, u64), Option<SystemTime>);
 
 impl Draft {
     /// Takes the destination from each side, and fails now if the draft could not be installed later. A link stays a link: the file
@@ -150,6 +156,7 @@ impl Draft {
             folder,
             names,
             is_confirmed: false,
+            replaced: None,
         };
         let emptied = draft.check_name().and_then(|()| draft.file.set_len(0));
         let ready =
@@ -210,6 +217,9 @@ impl Draft {
         &mut self,
         is_right: impl FnOnce(&mut dyn Read) -> io::Result<bool>,
     ) -> Result<(), Failed> {
+        self.replaced = self
+            .present_version()
+            .map_err(|error| self.failed(&error))?;
         let read = self.file.rewind().and_then(|()| is_right(&mut self.file));
         self.is_confirmed = read.map_err(|error| self.failed(&error))?;
         if !self.is_confirmed {
@@ -241,13 +251,23 @@ impl Draft {
 
     /// Whether the draft has replaced the file, as the second side sees it.
     ///
-    /// Its lock ends with its rename, so another command may have replaced it since. Then it has no name at all.
+    /// Its lock ends with its rename, so another command may have replaced it since. Then it has no name at all, and a third file is in its place.
     pub fn is_installed(&self) -> Result<bool, Failed> {
         let is_installed = || {
-            Ok(is_at(&self.disk, &*self.file, &self.names[1].place)?
-                || self.is_confirmed && self.file.metadata()?.links == 0)
+            let own = self.file.metadata()?;
+            let present = self.present_version()?;
+            let was_overtaken = self.is_confirmed && own.links == 0 && present != self.replaced;
+            Ok(present.is_some_and(|(id, _)| id == own.id || was_overtaken))
         };
         is_installed().map_err(|error| self.failed(&error))
+    }
+
+    fn present_version(&self) -> io::Result<Option<Version>> {
+        match self.disk.metadata(&self.names[1].place) {
+            Ok(found) => Ok(Some((found.id, found.modified))),
+            Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
+            Err(error) => Err(error),
+        }
     }
 
     fn check_name(&self) -> io::Result<()> {

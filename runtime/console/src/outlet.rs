@@ -148,6 +148,7 @@ impl Outlet {
         Ok(())
     }
 
+    #[inline(never)]
     fn write_piece(&mut self, device: &Device) -> io::Result<()> {
         let max_bytes = device.wait_for_room();
         let before = device.positions();

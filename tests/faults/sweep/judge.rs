@@ -26,7 +26,7 @@ impl Wrong {
     pub(crate) fn is_unavoidable(&self, function: &str, ending: Ending) -> bool {
         let last_steps: &[&str] = match self {
             Wrong::Stdout(_) => &[
-                "pasc_console::outlet::",
+                "::write_piece",
                 "pasc_console::exit::fail",
                 "::write_vectored",
             ],

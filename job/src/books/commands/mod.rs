@@ -145,6 +145,15 @@ impl Books {
             if let Some(Renewal { run, replaces }) = renewal {
                 run.add_results(side, history, replaces[side], &mut commit)?;
             }
+            if entry.action == Action::Recount {
+                let outcome = &renewal.ok_or(DAMAGED)?.run.outcome;
+                if entry.runs.last() != Some(&outcome.runs[side]) {
+                    return Err(DAMAGED.into());
+                }
+                commit
+                    .devices
+                    .insert(0, ("-".into(), outcome.stdout[side].clone()));
+            }
             commit.sequel.insert(0, Effect::Say(report.to_owned()));
             Ok(commit.effects(match entry.action {
                 Action::Forget => Duty::Forgetting,

@@ -12,6 +12,8 @@ use crate::books::resume::{self, Start};
 use crate::books::state::Places;
 use crate::describe::job::Job;
 use crate::describe::plan::Plan;
+use crate::run::apply;
+use crate::run::effects::Effect;
 use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed, twice_with_files};
 use pasc_console::pause;
@@ -26,16 +28,11 @@ pub struct Hooks<'a> {
     /// Adds the doubts about a program that takes over a state.
     pub doubt_upgrade: &'a dyn Fn(&Start, &mut Plan),
     /// Comes before the commit.
-    pub show: &'a dyn Fn(&Changes) -> Result<(), Failed>,
+    pub show: &'a dyn Fn(&Changes),
 }
 
-/// The outputs of the last run after a recount.
-pub struct Changes<'a> {
-    /// Each result that is to replace its file.
-    pub results: Vec<(PathBuf, &'a [u8])>,
-    /// Each side's copy of the other messages.
-    pub stdout: [&'a [u8]; 2],
-}
+/// Each result that is to replace its file after a recount.
+pub type Changes<'a> = [(PathBuf, &'a [u8])];
 
 /// `jobs` and `plans` are those of today.
 pub fn recount(
@@ -99,16 +96,23 @@ pub fn recount(
         .iter()
         .zip(&last.outcome.results[0]);
     let renewed = renewed.filter(|(result, _)| !result.is_numbered());
-    (hooks.show)(&Changes {
-        results: renewed
-            .map(|(result, bytes)| (path_of(&histories[0], result), &bytes[..]))
-            .collect(),
-        stdout: last.outcome.stdout.each_ref().map(Vec::as_slice),
-    })?;
+    let changes = renewed.map(|(result, bytes)| (path_of(&histories[0], result), &bytes[..]));
+    (hooks.show)(&Vec::from_iter(changes));
     report_others(&histories[0], &old[0], &new[0], first)?;
     if is_dry {
-        duties::tick_off_if(Duty::History, |side| wishes[side].is_dry);
-        return Ok(());
+        let stdout = &last.outcome.stdout;
+        return apply(Vec::new(), |side| {
+            let mut effects = vec![Effect::Send {
+                device: "-".into(),
+                bytes: stdout[side].clone(),
+            }];
+            effects.extend(
+                wishes[side]
+                    .is_dry
+                    .then_some(Effect::TickOff(Duty::History)),
+            );
+            Ok(effects)
+        });
     }
 
     let entries = books.entries(Action::Recount, |side, entry| {

@@ -38,6 +38,12 @@ impl History {
         state: NewState<'a>,
     ) -> Result<Commit<'a>, Failed> {
         let (text, sha256) = entry.text().ok_or(Damaged("the new state"))?;
+        let numbers = entry.runs.iter().map(|run| run.number);
+        if !numbers.eq(entry.keeps_runs + 1..=state.header.runs)
+            || entry.keeps_runs > state.header.runs
+        {
+            return Err(Damaged("the history").into());
+        }
         let folder = history_of(&self.places.new);
         let unfinished = entry_path(&folder, entry.number, Mark::Unfinished);
         let mut additions = self.lacking_copies(&entry.copies())?;

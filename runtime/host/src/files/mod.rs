@@ -12,6 +12,7 @@ pub use real::Real;
 
 use std::io::{self, Read, Seek, Write};
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 #[derive(Clone, Copy, PartialEq, Eq, Debug)]
 pub enum Access {
@@ -46,6 +47,8 @@ pub struct Metadata {
     pub links: u64,
     /// The device and the inode.
     pub id: (u64, u64),
+    /// When it was last written, if the file system tells.
+    pub modified: Option<SystemTime>,
 }
 
 pub trait FileSystem {

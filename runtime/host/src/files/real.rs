@@ -27,6 +27,7 @@ fn describe(file: fs::Metadata) -> Metadata {
         length: file.len(),
         links: file.nlink(),
         id: (file.dev(), file.ino()),
+        modified: file.modified().ok(),
     }
 }
 

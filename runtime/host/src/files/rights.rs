@@ -1,7 +1,7 @@
 //! Owners, modes and access lists of real files. Where a right cannot be copied, the new file gets fewer.
 
 use super::Rights;
-use crate::guard::{Damaged, agree, both};
+
 use nix::errno::Errno;
 use nix::sys::stat::{Mode, umask};
 use nix::unistd::{AccessFlags, access};
@@ -18,18 +18,23 @@ const SEARCH: u32 = 0o011;
 const READ: u32 = 0o444;
 const STICKY: u32 = 0o1000;
 
-/// The mode of an ordinary new file, read twice. Reading the mask sets it, so another thread may briefly create a more private file.
-static USUAL_MODES: LazyLock<[u32; 2]> = LazyLock::new(|| {
-    both(|_| {
-        let mask = umask(Mode::S_IRWXG | Mode::S_IRWXO);
-        umask(mask);
-        #[allow(
-            clippy::useless_conversion,
-            reason = "the types differ between systems"
-        )]
-        let mask = u32::from(mask.bits());
-        0o666 & !mask
-    })
+/// The mode of an ordinary new file. Only Linux shows the mask without setting it, which a fault could get wrong.
+fn usual_mode() -> u32 {
+    let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
+    let shown = status.lines().find_map(|line| line.strip_prefix("Umask:"));
+    let mask = shown.and_then(|digits| u32::from_str_radix(digits.trim(), 8).ok());
+    0o666 & !mask.unwrap_or_else(|| *MASK)
+}
+
+/// Reading the mask sets it, so another thread may briefly create a more private file.
+static MASK: LazyLock<u32> = LazyLock::new(|| {
+    let mask = umask(Mode::S_IRWXG | Mode::S_IRWXO);
+    umask(mask);
+    #[allow(
+        clippy::useless_conversion,
+        reason = "the types differ between systems"
+    )]
+    u32::from(mask.bits())
 });
 
 pub(super) fn set(file: &File, rights: Rights) -> io::Result<()> {
@@ -68,7 +73,7 @@ fn copy(file: &File, model: &Path) -> io::Result<u32> {
 }
 
 fn within(file: &File, inputs: &[PathBuf]) -> io::Result<u32> {
-    let [mut mode, _] = agree("the umask", USUAL_MODES.map(Ok::<_, Damaged>))?;
+    let mut mode = usual_mode();
     let group = file.metadata()?.gid();
     for path in inputs {
         let needed = if path.is_dir() { SEARCH } else { READ };

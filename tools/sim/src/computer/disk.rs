@@ -202,6 +202,7 @@ impl Disk {
         Metadata {
             is_file: !it.is_directory,
             is_directory: it.is_directory,
+            modified: None,
             length: it.length(),
             links: it.links,
             id: (0, inode),

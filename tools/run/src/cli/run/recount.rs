@@ -8,7 +8,7 @@ use crate::load;
 use crate::snapshots::difference;
 use clap::Args;
 use pasc_console::exit::{Code, Failed};
-use pasc_console::output::Standard;
+
 use pasc_console::report::{coloured, say};
 use pasc_host::guard::Damaged;
 use pasc_host::sides::twice;
@@ -132,9 +132,9 @@ fn wishes(request: &Request) -> Result<Wishes, Failed> {
     })
 }
 
-/// Shows how each result differs from its file, and prints the last run's other messages.
-fn show(changes: &Changes) -> Result<(), Failed> {
-    for (path, new) in &changes.results {
+/// Shows how each result differs from its file.
+fn show(changes: &Changes) {
+    for (path, new) in changes {
         let name = path.display();
         let Some(old) = path.is_file().then(|| std::fs::read(path).ok()).flatten() else {
             continue;
@@ -147,7 +147,4 @@ fn show(changes: &Changes) -> Result<(), Failed> {
             None => say(format!("{name} changes")),
         }
     }
-    let mut out = Standard::new();
-    out.write_both(changes.stdout)?;
-    out.flush()
 }
