@@ -11,6 +11,8 @@ pub(crate) enum Cause {
     UnknownMember(Box<str>),
     /// Another file declares the name.
     DeclaredElsewhere,
+    /// A likely mistake that code can confirm, so its hint need not name the comment for that.
+    HasOwnForm,
     Other,
 }
 

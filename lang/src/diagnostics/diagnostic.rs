@@ -32,8 +32,6 @@ pub struct Diagnostic {
     /// The edit that follows the hint. It is boxed to keep a `Result` with a diagnostic small.
     pub(crate) edit: Option<Box<Edit>>,
     pub(crate) cause: Cause,
-    /// If not, the hint of a likely mistake names the comment that confirms it.
-    pub(crate) has_own_form: bool,
 }
 
 impl Diagnostic {
@@ -47,7 +45,6 @@ impl Diagnostic {
             hint: None,
             edit: None,
             cause: Cause::Other,
-            has_own_form: false,
         }
     }
 
@@ -94,7 +91,7 @@ impl Diagnostic {
     /// Marks a likely mistake whose hint or page shows a form that confirms it, such as `.copy()`.
     #[must_use]
     pub(crate) fn with_own_form(mut self) -> Self {
-        self.has_own_form = true;
+        self.cause = Cause::HasOwnForm;
         self
     }
 

@@ -1,6 +1,6 @@
 //! The comment `// intended: E0513`, which says that a likely mistake on its line is none.
 
-use super::Diagnostic;
+use super::{Cause, Diagnostic};
 use crate::source::{SourceFile, Span};
 
 const START: &str = "// intended:";
@@ -22,7 +22,7 @@ pub(crate) fn is_intended(diagnostic: &Diagnostic, source: &SourceFile) -> bool 
 
 /// Ends the hint with the comment, unless the hint has a more specific way to confirm the code.
 pub(crate) fn mention(diagnostic: &mut Diagnostic) {
-    if diagnostic.has_own_form {
+    if diagnostic.cause == Cause::HasOwnForm {
         return;
     }
     let way = format!(
