@@ -135,7 +135,7 @@ impl<'a> World<'a> {
         let mut pace = Pace::new().filter(|_| self.can_batch(watcher.role()));
         while !self.is_closed() && !self.is_answered() {
             self.stop_if_interrupted()?;
-            if self.sides.iter().any(Side::has_ignored_failure) {
+            if self.sides.iter().any(Side::was_ignored) {
                 return Err(Damaged("a doubt").into());
             }
             let action = match &mut pace {

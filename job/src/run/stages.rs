@@ -59,9 +59,9 @@ impl Side<'_> {
         self.print_changes(machines)
     }
 
-    /// Whether the run goes on although this side has met a reason to end it.
-    pub(super) fn has_ignored_failure(&self) -> bool {
-        self.schedule.has_failed && !self.schedule.plan.injects_faults
+    /// Whether the run goes on although this side has met a reason to end it, or has asked for a check.
+    pub(super) fn was_ignored(&self) -> bool {
+        self.schedule.must_try || self.schedule.has_failed && !self.schedule.plan.injects_faults
     }
 
     /// Checks the final state.
@@ -103,6 +103,7 @@ impl Side<'_> {
     pub(super) fn is_satisfied(&self) -> bool {
         matches!(&self.stage, Stage::Examined(doubts) if doubts.is_empty())
             && !self.schedule.has_failed
+            && !self.schedule.must_try
             && self.code() == Code::Done
     }
 

@@ -100,6 +100,8 @@ pub struct Schedule<'a> {
     pub(crate) timeline: Timeline,
     /// Whether this schedule has met a reason to break the run off.
     pub(crate) has_failed: bool,
+    /// Whether its last [`Action::Try`] is still to be carried out.
+    pub(crate) must_try: bool,
     phase: Phase,
     has_started: bool,
     /// Whether the run numbers the inputs itself.
@@ -150,6 +152,7 @@ impl<'a> Schedule<'a> {
             shares_line: false,
             timeline: Timeline::new(plan),
             has_failed: false,
+            must_try: false,
             phase: Phase::Reading,
             has_started: false,
             renumbers: plan.subjects.len() > 1

@@ -102,6 +102,7 @@ impl Schedule<'_> {
                             return Ok(self.refuse_end());
                         }
                         Ok(Step::Record(process, ())) if self.feed.last.repeated.is_some() => {
+                            self.must_try = true;
                             return Ok(Action::Try(process as u32));
                         }
                         Ok(Step::Record(process, ())) => self.hold(Some(process))?,

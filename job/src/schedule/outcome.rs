@@ -153,6 +153,7 @@ impl<'a> Schedule<'a> {
         process: usize,
         machine: &mut Process,
     ) -> Result<(), Failed> {
+        self.must_try = false;
         let ordinal = self.members[process].committed + 1;
         self.next.seal();
         let record = Record::new(ordinal, self.timeline.now, self.next.frame.clone());
