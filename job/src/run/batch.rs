@@ -123,7 +123,7 @@ impl Runner<'_, '_> {
         if *size >= self.size {
             self.steps = 0;
         }
-        let taken = self.side.take::<false>(Ok(handled));
+        let taken = self.side.take(Ok(handled));
         if self.out.is_prompt {
             self.out.post(self.side);
         }

@@ -337,8 +337,8 @@ impl<'a> World<'a> {
         let process = schedule.input.process;
         let handled = watcher.run(schedule, &mut self.machines[process]);
         let taken = agreed(&mut self.sides, "an output", |side| match &handled {
-            Ok(handled) => side.take::<true>(Ok(handled)),
-            Err(Failure::Error(error)) => side.take::<true>(Err(error.code)),
+            Ok(handled) => side.take(Ok(handled)),
+            Err(Failure::Error(error)) => side.take(Err(error.code)),
             Err(Failure::Trap(_) | Failure::Stopped) => Ok(()),
         });
         let is_unhandled = matches!(handled, Ok(Handled::Unhandled(_)));

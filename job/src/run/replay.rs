@@ -104,7 +104,7 @@ impl<'a> Replay<'a> {
         };
         let mut sent = Vec::new();
         let result = handled.as_ref().map_err(|error| error.code);
-        let taken = self.schedule.take::<true>(result, |_, _, bytes| {
+        let taken = self.schedule.take(result, |_, _, bytes| {
             sent.push(bytes.to_vec());
             Ok(())
         });

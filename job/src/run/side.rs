@@ -165,28 +165,24 @@ impl<'a> Side<'a> {
 
     /// Takes the result of the proposed input, and prints each message where it belongs.
     #[inline]
-    pub(super) fn take<const SHARED: bool>(
-        &mut self,
-        handled: Result<&Handled, ErrorCode>,
-    ) -> Result<(), Failed> {
+    pub(super) fn take(&mut self, handled: Result<&Handled, ErrorCode>) -> Result<(), Failed> {
         let is_withheld = self.schedule.plan.delivery == Delivery::Withhold;
         let mut has_invalid_date = false;
-        self.schedule
-            .take::<SHARED>(handled, |whose, frame, bytes| {
-                if let Some(hasher) = &mut self.messages {
-                    add_message(hasher, frame);
-                }
-                let mut results = self.results.iter_mut();
-                let result = results.find(|result| result.printer.takes(frame));
-                let channel = result.unwrap_or(&mut self.stdout);
-                if !is_withheld {
-                    has_invalid_date |= channel.print_frame(whose, frame, bytes)?;
-                } else if channel.printer.takes(frame) {
-                    has_invalid_date |= has_invalid_date_in(whose.program, frame);
-                    self.withheld.push(bytes.to_vec());
-                }
-                Ok(())
-            })?;
+        self.schedule.take(handled, |whose, frame, bytes| {
+            if let Some(hasher) = &mut self.messages {
+                add_message(hasher, frame);
+            }
+            let mut results = self.results.iter_mut();
+            let result = results.find(|result| result.printer.takes(frame));
+            let channel = result.unwrap_or(&mut self.stdout);
+            if !is_withheld {
+                has_invalid_date |= channel.print_frame(whose, frame, bytes)?;
+            } else if channel.printer.takes(frame) {
+                has_invalid_date |= has_invalid_date_in(whose.program, frame);
+                self.withheld.push(bytes.to_vec());
+            }
+            Ok(())
+        })?;
         if has_invalid_date {
             self.doubt_invalid_date();
         }

@@ -20,9 +20,9 @@ const OUTPUT: Damaged = Damaged("an output");
 
 impl<'a> Schedule<'a> {
     /// Takes the result of the proposed input, or the code of its runtime error. `emit` gets each message that is an output of the run.
-    /// `SHARED` says that the other side gets the same bytes, so that only their CRCs protect them.
+    /// Both sides get the same CRC for an output, and often the same bytes, so each verifies it.
     #[inline(always)]
-    pub(crate) fn take<const SHARED: bool>(
+    pub(crate) fn take(
         &mut self,
         handled: Result<&Handled, ErrorCode>,
         mut emit: impl FnMut(Whose<'a>, &Frame, &[u8]) -> Result<(), Failed>,
@@ -59,7 +59,7 @@ impl<'a> Schedule<'a> {
                 let kind = member.whose.program.handlers[handler.0 as usize].kind;
                 self.check_clock(kind);
                 for bytes in *outputs {
-                    self.route::<SHARED>(bytes, &mut emit)?;
+                    self.route(bytes, &mut emit)?;
                 }
                 if self.counts.consequences == 1 && self.is_report() {
                     self.reported = self.queue.len() as u64;
@@ -108,7 +108,7 @@ impl<'a> Schedule<'a> {
 
     /// Keeps a timer order, emits a message, and queues one that a process of this run will handle.
     #[inline(never)]
-    fn route<const SHARED: bool>(
+    fn route(
         &mut self,
         bytes: &[u8],
         emit: &mut impl FnMut(Whose<'a>, &Frame, &[u8]) -> Result<(), Failed>,
@@ -118,18 +118,11 @@ impl<'a> Schedule<'a> {
         if Timers::is_order(bytes) {
             // The check comes last, so that it covers the copy.
             sender.timers.take(bytes);
-            if SHARED {
-                Order::parse(bytes).map_err(|_| OUTPUT)?;
-            }
+            Order::parse(bytes).map_err(|_| OUTPUT)?;
             return Ok(());
         }
         sender.did.sent += 1;
-        let frame = if SHARED {
-            Frame::parse(bytes)
-        } else {
-            Frame::parse_trusted(bytes)
-        };
-        let frame = frame.map_err(|_| OUTPUT)?;
+        let frame = Frame::parse(bytes).map_err(|_| OUTPUT)?;
         let receiver = self
             .members
             .iter()

@@ -199,7 +199,10 @@ fn a_commit_between_the_looks_of_the_two_sides_is_no_sign_of_corruption() {
         ("history", "keeps runs 1 to 4"),
         ("history verify", "replayed runs 1 to 5"),
         ("history show 6", "run 6 counted"),
-        ("run --dry-run --allow nothing-new", "rows,cents\n7,333"),
+        (
+            "run --dry-run --allow nothing-new --two-cores=false",
+            "rows,cents\n7,333",
+        ),
     ];
     for (day, (line, expected)) in (4..).zip(readers) {
         desk.order(day, 1);
