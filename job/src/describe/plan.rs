@@ -57,7 +57,7 @@ pub struct Plan {
     /// Whether a result may replace a file that holds something else.
     pub replaces: bool,
     pub reports: Reports,
-    /// Set if the run is to leave a [summary](crate::run::summary).
+    /// Set if the run is to leave a summary, for `--outcome`.
     pub(crate) job_sha256: Option<String>,
     /// A damaged return address can start a run again, which would print its outputs twice.
     pub(crate) has_run: AtomicBool,
@@ -182,6 +182,11 @@ impl Plan {
     pub fn keep_summary(&mut self, job_sha256: String) {
         self.job_sha256 = Some(job_sha256);
         self.reading.takes_digests = true;
+    }
+
+    /// Lets a test run once more.
+    pub fn rewind(&mut self) {
+        *self.has_run.get_mut() &= self.delivery != Delivery::Withhold;
     }
 
     /// For a dry run whose results people will read.

@@ -1,7 +1,7 @@
 //! Carries out a run whose arguments are complete: once for each mode, with its comparison and its coverage.
 
 use super::describe::Request;
-use super::{NodeSupport, plan, recorded};
+use super::{NodeSupport, plan, recorded, released};
 use crate::cli::mode::ModeName;
 use crate::compare::{Builds, Effort};
 use crate::coverage::Coverage;
@@ -11,6 +11,7 @@ use pasc_console::duties::{self, Duty};
 use pasc_console::exit::{Code, Failed};
 use pasc_console::report::{quoted, record, say};
 use pasc_console::review::Review;
+use pasc_job::books::resume::Start;
 use pasc_job::describe::plan::Delivery;
 use pasc_job::read::intake::command::is_command;
 use pasc_job::run::machine::Subject;
@@ -177,6 +178,14 @@ fn run_in(mode: ModeName, both: [&Request; 2], context: &Context) -> Result<Code
         if context.coverage.is_none() {
             args.coverage.report(&own.borrow())?;
         }
+    }
+    drop(builds);
+    if matches!(code, Ok(Code::Found))
+        && !context.review.may_accept()
+        && released::may_expect_old_layout(request, subjects, context.effort)
+    {
+        released::use_old_layout(&mut plans);
+        return run_watched(&plans, Start::default(), &unpaired);
     }
     code
 }

@@ -7,6 +7,7 @@ mod parts;
 mod plan;
 mod recorded;
 mod recount;
+mod released;
 mod saved;
 mod tools;
 
