@@ -155,7 +155,9 @@ impl Outlet {
         self.buffers
             .iter_mut()
             .for_each(|buffer| buffer.choose_piece(max_bytes));
-        self.state = State::Writing;
+        if std::mem::replace(&mut self.state, State::Writing) != State::Ready {
+            return Err(self.damaged());
+        }
         // The system takes the address and the length from memory, where they can be checked before and after the call.
         let slices = [IoSlice::new(self.buffers[0].piece())];
         let is_right = || *black_box(&slices)[0] == *black_box(&self.buffers[1]).piece();

@@ -6,6 +6,9 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 
+/// Either side can flush stdout, but it then does so for both.
+const STDOUT: &str = "pasc_console::out";
+
 /// The function of each instruction, by its address in the binary.
 pub(crate) type Instructions = BTreeMap<u64, Arc<str>>;
 
@@ -28,7 +31,8 @@ pub(crate) fn one_sided(
         [all, _] = executed(stage, false);
         reset();
     }
-    all.retain(|address, _| !(first.contains_key(address) && second.contains_key(address)));
+    let is_paired = |address| first.contains_key(&address) && second.contains_key(&address);
+    all.retain(|address, function| !is_paired(*address) || function.contains(STDOUT));
     all
 }
 
